@@ -111,6 +111,8 @@ enum peer_knows {
     PEER_KNOWS_LOANS = 1 << 9,
     PEER_KNOWS_JOINS = 1 << 10,
     PEER_KNOWS_BALLOTS = 1 << 11,
+    /* It obeys PEER_IN_ROUND, and a BUNDLE may contain binary packets and requests with several keys. */
+    PEER_KNOWS_ROUNDS = 1 << 12,
     PEER_KNOWS_LOADS = 1 << 13, /* a MOVE also brings the open loads of its keys */
     PEER_KNOWS_COUNTS = 1 << 14,
     /* it obeys PEER_GUARDED, and a MOVE brings the ages of locks */
@@ -119,7 +121,7 @@ enum peer_knows {
 /* The features of this version. */
 enum {
     PEER_FEATURES = PEER_KNOWS_FLAGS | PEER_KNOWS_FOLLOWS | PEER_KNOWS_SCANS | PEER_KNOWS_STANDBYS |
-                    PEER_KNOWS_LOADS | PEER_KNOWS_GUARDS
+                    PEER_KNOWS_LOADS | PEER_KNOWS_GUARDS | PEER_KNOWS_ROUNDS
 #define MESSAGE(name, kind, needs, ...) | (needs)
 #include "protocol/messages.def"
 };
@@ -151,8 +153,12 @@ enum peer_marks {
     PEER_PART = 4,        /* the client's request has more keys, at other nodes */
     PEER_NO_BUDGET = 8,   /* the client has waited long enough for unavailable keys; also in a TRANSACTION */
     PEER_WATCHES = 16,    /* the client has sent WATCH, so it relies on what it reads; also in a BUNDLE */
-    PEER_GUARDED =
-        128, /* a late delete, whose guard replaces the epoch (guard_wire.h); also in a TRANSACTION */
+    /* The first frame of a client's round on this link, and each further one; also in a BUNDLE or
+     * TRANSACTION. They replace PEER_FOLLOWS: server/nodes/inbound/round_order.h. */
+    PEER_BEGINS_ROUND = 32,
+    PEER_IN_ROUND = 64,
+    /* a late delete, whose guard replaces the epoch (guard_wire.h); also in a TRANSACTION */
+    PEER_GUARDED = 128,
 };
 
 enum { PEER_CUT_OFF = 1 /* see ANSWER. Any other value means the same */ };

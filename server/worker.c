@@ -125,7 +125,8 @@ struct worker *worker_new(struct server *server, unsigned index)
     fill_exec(w);
     if (w->exec.local != NULL)
         store_local_set_owner(w->exec.local, &w->exec);
-    if (w->exec.local == NULL || (w->loop = loop_new()) == NULL || (w->batch = batch_new()) == NULL ||
+    if (w->exec.local == NULL || (w->loop = loop_new()) == NULL ||
+        (w->batch = batch_new(server->options.cluster_enabled ? BATCH_EXTENDED : BATCH)) == NULL ||
         (w->stats = stats_new()) == NULL || (w->input = malloc(WORKER_INPUT_BYTES)) == NULL ||
         (w->stage = malloc((size_t)LOOP_GROUP * WORKER_STAGE_BYTES)) == NULL ||
         (server->options.cluster_enabled && !open_links(w)))

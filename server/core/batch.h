@@ -45,6 +45,8 @@ struct dispatch_input {
     size_t wanted;   /* with DISPATCH_MORE: the length of the unfinished request, as far as it is known */
     /* With DISPATCH_MORE: the client is still sending the rest of a request that was refused. */
     bool swallowing;
+    /* With DISPATCH_PARKED: the mean length of the last requests, if they wait for other nodes. Or 0. */
+    size_t forwarded_size;
 };
 
 enum dispatch_status {
@@ -56,7 +58,8 @@ enum dispatch_status {
     DISPATCH_CLOSE   /* send the replies, then close the connection */
 };
 
-enum { BATCH = 32 };
+/* How many requests are parsed together, and to how many a round may extend its batch (request/round.h). */
+enum { BATCH = 32, BATCH_EXTENDED = 256 };
 
 struct entry {
     struct request request;
@@ -81,8 +84,9 @@ static inline unsigned entry_slot(struct entry *e)
 }
 
 struct batch {
-    struct entry entries[BATCH];
-    unsigned len;
+    struct dispatch_input *input; /* of a client's batch, while it is executed */
+    unsigned len, cap;
+    bool lacks_words;         /* so it could not be extended */
     bool large;               /* a large collection was opened; see command/collection/ahead.h */
     unsigned loaded;          /* ahead.c has loaded the members of the requests before this one */
     size_t end;               /* how much of the input has been parsed */
@@ -93,6 +97,7 @@ struct batch {
     size_t line_at, line_len, line_cap;
     /* Only for requests of other nodes: one struct for each entry; owned by inbound/. */
     struct asked *asked;
+    struct entry entries[];
 };
 
 #endif

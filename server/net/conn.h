@@ -33,6 +33,8 @@ struct conn {
     size_t rest_len;
     struct blob *big; /* bytes of a large unfinished request, with space for all of it */
     size_t big_len;
+    uint32_t big_at;         /* the bytes of `big` before this place have been answered */
+    uint32_t forwarded_size; /* see struct dispatch_input; 0 once window_widen() has used it */
     uint8_t *staged; /* bytes read ahead of the connection's turn, in the worker's `stage`; NULL: none */
     size_t staged_len;
     uint64_t staged_hash;      /* hash of the first key, for prefetching; 0: no key was found */

@@ -9,6 +9,7 @@ static void check_input(const struct conn *c)
     CHECK((c->rest != NULL) == (c->rest_len > 0));
     CHECK(c->rest == NULL || c->big == NULL);
     CHECK(c->big == NULL || c->big_len <= c->big->capacity);
+    CHECK(c->big_at == 0 || (c->big != NULL && c->big_at < c->big_len));
     /* `staged` points into a buffer of the worker, and is only valid during a turn */
     CHECK(c->staged == NULL);
 }

@@ -32,6 +32,13 @@ bool overload_is_on(struct server *server)
     return max != 0 && server_client_bytes(server) > max;
 }
 
+bool overload_is_far(struct server *server, size_t more)
+{
+    uint64_t most = server_client_bytes_max(server);
+
+    return most == 0 || server_client_bytes(server) + more <= most / 2;
+}
+
 bool overload_would_be_near(struct server *server, size_t more)
 {
     uint64_t max = server_client_bytes_max(server);

@@ -242,6 +242,8 @@ static bool work(struct conn *c, const struct window *window)
 
     if (status == DISPATCH_PARKED) {
         note_begun(c, false, false); /* the request that waits has arrived completely */
+        if (in.forwarded_size > 0 && in.forwarded_size <= READ_BYTES)
+            c->forwarded_size = (uint32_t)in.forwarded_size;
         return conn_park(c, window, used);
     }
     if (status == DISPATCH_CLOSE) {
@@ -314,6 +316,15 @@ static ssize_t receive(struct conn *c, struct window *in, size_t most, size_t *a
     return wire_receive(c, in->data + in->len, *asked);
 }
 
+/* Returns false if the socket is empty, or probably has only the rest of a large value. With TLS, a read
+ * returns one record, however much has arrived. */
+static bool may_have_more_requests(const struct conn *c, const struct window *in, bool is_full)
+{
+    if (in->blob != NULL)
+        return is_full;
+    return in->len > c->forwarded_size && (is_full || (c->tls != NULL && in->len >= WORKER_STAGE_BYTES));
+}
+
 static bool read_turn(struct conn *c)
 {
     size_t turn = 0;
@@ -329,9 +340,11 @@ static bool read_turn(struct conn *c)
             return end_of_input(c);
         if (n < 0)
             return errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR;
+        in.len += (size_t)n;
+        if (c->forwarded_size > 0 && may_have_more_requests(c, &in, (size_t)n == asked))
+            n += (ssize_t)window_widen(c, &in);
         counter_add(c->worker->exec.counters, net_input_bytes, n);
         session_count(&c->session.bytes_in, (uint64_t)n);
-        in.len += (size_t)n;
         turn += (size_t)n;
         is_large |= in.blob != NULL && in.blob->capacity >= LARGE_VALUE_BYTES;
         c->sends_much = turn >= WORKER_STAGE_BYTES && !is_large;
@@ -467,7 +480,7 @@ static void report_unanswered(struct conn *c)
     if (c->inbound != NULL || c->session.parked == PARK_NOT)
         return;
     if (c->big != NULL)
-        hooks.unanswered(c->worker, &c->session, c->big->data, c->big_len);
+        hooks.unanswered(c->worker, &c->session, c->big->data + c->big_at, c->big_len - c->big_at);
     else if (c->rest != NULL)
         hooks.unanswered(c->worker, &c->session, c->rest, c->rest_len);
 }

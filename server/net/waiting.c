@@ -36,15 +36,6 @@ void conn_unpark(struct conn *c)
         conn_show_unblocked(c);
 }
 
-/* Keeps the bytes of the request unchanged. Nothing more is read until it has been executed. */
-static bool keep_parked(struct conn *c, const struct window *in, size_t consumed)
-{
-    if (in->blob == NULL || consumed > 0)
-        return window_close(c, in, consumed, 0);
-    c->big_len = in->len;
-    return true;
-}
-
 /* Returns when the request is tried again if nothing wakes it before. */
 static instant wait_end(const struct session *s)
 {
@@ -74,7 +65,7 @@ static bool begin_wait(struct conn *c)
 
 bool conn_park(struct conn *c, const struct window *in, size_t consumed)
 {
-    return begin_wait(c) && keep_parked(c, in, consumed);
+    return begin_wait(c) && window_park(c, in, consumed);
 }
 
 bool conn_park_request(struct conn *c, struct slice frame)

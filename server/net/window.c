@@ -2,9 +2,11 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 
 #include "server/net/memory.h"
 #include "server/net/overload.h"
+#include "server/net/wire.h"
 
 enum {
     BIG_FIRST = 16 * 1024,
@@ -20,7 +22,8 @@ struct window window_open(struct conn *c)
     struct worker *w = c->worker;
 
     if (c->big != NULL)
-        return (struct window){c->big->data, c->big_len, c->big->capacity - c->big_len, c->big};
+        return (struct window){c->big->data + c->big_at, c->big_len - c->big_at,
+                               c->big->capacity - c->big_len, c->big};
     if (c->rest != NULL)
         memcpy(w->input, c->rest, c->rest_len);
     return (struct window){w->input, c->rest_len, WORKER_INPUT_BYTES - c->rest_len, NULL};
@@ -46,6 +49,7 @@ static void drop_big(struct conn *c)
     if (capacity >= MEMORY_TELL_BYTES && atomic_load_explicit(&c->big->pins, memory_order_relaxed) == 1)
         memory_let_go(c->worker->server, capacity);
     blob_unpin(&c->big);
+    c->big_at = 0;
     if (capacity < MEMORY_TELL_BYTES)
         overload_moved(c->worker, capacity / GAP_DIVISOR);
 }
@@ -114,7 +118,7 @@ static bool keep(struct conn *c, const struct window *in, size_t consumed, size_
     const uint8_t *data = in->data + consumed;
     size_t len = in->len - consumed;
 
-    if (in->blob != NULL && consumed == 0)
+    if (in->blob != NULL && consumed == 0 && c->big_at == 0)
         return keep_in_place(c, len, wanted);
     if (len <= REST_MAX && wanted <= WORKER_INPUT_BYTES)
         return keep_small(c, data, len);
@@ -138,4 +142,56 @@ bool window_close(struct conn *c, const struct window *in, size_t consumed, size
         return true;
     memory_on_shortage(c->worker, wanted > len ? wanted : len);
     return keep(c, in, consumed, wanted);
+}
+
+/* Each request of a wide window may have to wait, so the rest is not copied each time. */
+static bool may_skip(const struct window *in, size_t consumed)
+{
+    return in->len - consumed > WORKER_INPUT_BYTES && in->blob->capacity <= 2 * WINDOW_WIDE_BYTES &&
+           atomic_load_explicit(&in->blob->pins, memory_order_relaxed) == 1;
+}
+
+bool window_park(struct conn *c, const struct window *in, size_t consumed)
+{
+    if (in->blob == NULL || (consumed > 0 && !may_skip(in, consumed)))
+        return window_close(c, in, consumed, 0);
+    c->big_len = c->big_at + in->len;
+    c->big_at += (uint32_t)consumed;
+    return true;
+}
+
+/* Moves the window into a blob of this capacity, which may later grow up to `most` without a copy. */
+static bool enlarge(struct conn *c, struct window *in, size_t capacity, size_t most)
+{
+    struct blob *grown;
+
+    if (in->blob == NULL || c->big_at > 0) {
+        if (!keep_big(c, in->data, in->len, capacity))
+            return false;
+    } else if (capacity > c->big->capacity) {
+        if ((grown = blob_grow(c->big, capacity, most)) == NULL)
+            return false;
+        c->big = grown;
+    }
+    c->big_len = in->len;
+    *in = window_open(c);
+    return true;
+}
+
+/* The blob grows only by bytes that have arrived, so a single large value still fits it exactly. */
+size_t window_widen(struct conn *c, struct window *in)
+{
+    size_t most = (size_t)c->forwarded_size * BATCH_EXTENDED, before = in->len;
+    int unread = 0;
+    ssize_t n;
+
+    c->forwarded_size = 0;
+    most = most < WINDOW_WIDE_BYTES ? most : WINDOW_WIDE_BYTES;
+    if (in->len >= most || !overload_is_far(c->worker->server, most))
+        return 0;
+    while (in->len < most && ioctl(c->session.fd, FIONREAD, &unread) == 0 && unread > 0 &&
+           enlarge(c, in, in->len + (size_t)unread < most ? in->len + (size_t)unread : most, most) &&
+           (n = wire_receive(c, in->data + in->len, in->room)) > 0)
+        in->len += (size_t)n;
+    return in->len - before;
 }

@@ -20,5 +20,13 @@ struct window window_open(struct conn *conn);
 /* Keeps the bytes behind `consumed`. `wanted` is the total length of the request, as far as it is known.
  * Returns false if memory is short. */
 bool window_close(struct conn *conn, const struct window *in, size_t consumed, size_t wanted);
+/* Like window_close(), if the next request waits. Nothing more is read until it has been executed. */
+bool window_park(struct conn *conn, const struct window *in, size_t consumed);
+
+/* Call it when a read has filled the window of a client whose last requests went to other nodes. Reads as
+ * much more of its pipeline as one round can take (request/round.h), but no more than WINDOW_WIDE_BYTES.
+ * Returns the number of further bytes. */
+enum { WINDOW_WIDE_BYTES = 1 << 20 };
+size_t window_widen(struct conn *conn, struct window *in);
 
 #endif

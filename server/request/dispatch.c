@@ -523,6 +523,8 @@ static bool produce(struct worker *w, struct session *s)
 static void leave_parked(struct dispatch_input *in, const struct batch *b, unsigned done)
 {
     in->consumed = b->entries[done].begin;
+    if (in->session->parked == PARK_CALL && b->status == PARSE_MORE)
+        in->forwarded_size = (b->end - in->consumed) / (b->len - done);
     if (b->line_len > 0)
         memcpy(in->data + b->line_at, b->line, b->line_len);
     *in->parser = (union dispatch_parser){0};

@@ -10,18 +10,20 @@
 
 enum {
     WORDS_FIRST = 1024,
+    WORDS_EXTENDED = 8 * 1024,
     WORDS_KEPT = 16 * 1024,
     WORDS_MAX = RESP_ARGS_MAX, /* the most words of a request, for all protocols */
 };
 
-struct batch *batch_new(void)
+struct batch *batch_new(unsigned cap)
 {
-    struct batch *b = calloc(1, sizeof *b);
+    struct batch *b = calloc(1, sizeof *b + cap * sizeof *b->entries);
 
     if (b == NULL || (b->words = malloc(WORDS_FIRST * sizeof *b->words)) == NULL) {
         free(b);
         return NULL;
     }
+    b->cap = cap;
     b->words_cap = WORDS_FIRST;
     return b;
 }
@@ -145,8 +147,9 @@ static inline bool add_next(struct batch *b, const struct dispatch_input *in,
     return true;
 }
 
-/* Parses the next requests into the batch. Returns false if memory is short. */
-static bool parse_some(struct worker *w, struct dispatch_input *in)
+/* Appends the next requests to the batch, until it has `most`. Returns false if memory is short. */
+static inline __attribute__((always_inline)) bool parse_some(struct worker *w, struct dispatch_input *in,
+                                                             unsigned most)
 {
     struct batch *b = w->batch;
     /* A request that changes whether the client is logged in has a batch of its own. */
@@ -157,11 +160,7 @@ static bool parse_some(struct worker *w, struct dispatch_input *in)
                                            in->session->knows_sentinel ? SENTINEL_WORDS_MAX : 0};
     bool resp = in->session->dialect == DIALECT_RESP;
 
-    b->len = b->loaded = 0;
-    b->words_len = 0;
-    b->line_len = 0;
-    b->status = PARSE_DONE;
-    while (b->len < BATCH && b->end < in->len) {
+    while (b->len < most && b->end < in->len) {
         struct entry *e = &b->entries[b->len];
         size_t consumed = 0;
         bool alone;
@@ -195,6 +194,7 @@ static bool parse_some(struct worker *w, struct dispatch_input *in)
             e->too_large = in->parser->memcache.too_large;
             break;
         case PARSE_ARGV_FULL:
+            b->lacks_words = b->len > 0 && b->cap > BATCH && b->words_cap < WORDS_EXTENDED;
             if (b->len > 0)
                 return true; /* execute this batch first, then parse the rest */
             /* Memcached itself has no limit for the number of keys in a line. */
@@ -275,23 +275,23 @@ static bool is_here(const struct routes *routes, struct entry *e)
 }
 
 /* In a cluster, prefetches only what this node has. The routes may be slightly out of date here. */
-static void __attribute__((noinline)) prefetch_here(struct worker *w, struct batch *b)
+static void __attribute__((noinline)) prefetch_here(struct worker *w, struct entry *entries, unsigned len)
 {
     const struct routes *routes = w->routes.routes;
     uint64_t here = 0; /* a bit for each request */
     unsigned n;
 
-    for (unsigned i = 0; i < b->len; i++) {
-        if (!is_here(routes, &b->entries[i]))
+    for (unsigned i = 0; i < len; i++) {
+        if (!is_here(routes, &entries[i]))
             continue;
         here |= UINT64_C(1) << i;
-        store_prefetch_bucket(w->exec.store, b->entries[i].key.hash);
+        store_prefetch_bucket(w->exec.store, entries[i].key.hash);
     }
-    for (unsigned i = 0; i < b->len; i += n + 1) {
+    for (unsigned i = 0; i < len; i += n + 1) {
         for (n = 0; here >> (i + n) & 1;)
             n++;
         if (n > 0)
-            store_prefetch_items(w->exec.local, &b->entries[i].key, sizeof b->entries[i], n);
+            store_prefetch_items(w->exec.local, &entries[i].key, sizeof entries[i], n);
     }
 }
 
@@ -302,7 +302,15 @@ bool batch_fill(struct worker *w, struct dispatch_input *in)
     const struct entry *before = NULL;
     bool ahead;
 
-    if (!parse_some(w, in))
+    if (__builtin_expect(b->lacks_words, 0) && b->words_cap < WORDS_EXTENDED)
+        (void)words_resize(b, WORDS_EXTENDED);
+    b->lacks_words = false;
+    b->input = in;
+    b->len = b->loaded = 0;
+    b->words_len = 0;
+    b->line_len = 0;
+    b->status = PARSE_DONE;
+    if (!parse_some(w, in, BATCH))
         return false;
     /* If there is only one request, prefetching would not help, because the memory is needed at once. */
     ahead = b->len > 1 && w->links == NULL;
@@ -313,8 +321,26 @@ bool batch_fill(struct worker *w, struct dispatch_input *in)
     if (ahead)
         store_prefetch_items(w->exec.local, &b->entries[0].key, sizeof b->entries[0], b->len);
     else if (b->len > 1)
-        prefetch_here(w, b);
+        prefetch_here(w, b->entries, b->len);
     return true;
+}
+
+bool batch_extend(struct worker *w)
+{
+    struct batch *b = w->batch;
+    const struct session *s = b->input->session;
+    uint8_t db = server_db(w->server, s->db);
+    unsigned len = b->len;
+
+    CHECK(s == w->exec.session && len > 0);
+    if (b->status != PARSE_DONE || b->line_len > 0 || b->entries[len - 1].status != PARSE_DONE)
+        return false;
+    /* only an empty batch allocates memory */
+    (void)parse_some(w, b->input, len + BATCH < b->cap ? len + BATCH : b->cap);
+    for (struct entry *e = b->entries + len; e < b->entries + b->len; e++)
+        find(w, s, db, e, e - 1, false);
+    prefetch_here(w, b->entries + len, b->len - len);
+    return b->len > len;
 }
 
 /* ---- looking ahead ---- */

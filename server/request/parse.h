@@ -5,7 +5,8 @@
 #include "server/core/batch.h"
 #include "server/core/state.h"
 
-struct batch *batch_new(void);
+/* Returns a batch with room for `cap` requests, at least BATCH. Returns NULL if memory is short. */
+struct batch *batch_new(unsigned cap);
 void batch_free(struct batch **batch);
 /* Frees memory that was only needed for an unusually long request. */
 void batch_trim(struct batch *batch);
@@ -23,6 +24,9 @@ void entry_find(struct worker *w, const struct session *session, struct entry *e
 /* Parses requests from b->end on, finds their commands, and prefetches the memory of their first keys.
  * Returns false if memory is short. */
 bool batch_fill(struct worker *w, struct dispatch_input *in);
+/* Appends further requests of the client to the batch that is being executed. Returns false if there are
+ * none, or if they need another batch. */
+bool batch_extend(struct worker *w);
 
 /* Guesses the first key in these bytes, prefetches its bucket, and returns its hash. Returns 0 if it finds no
  * key. */

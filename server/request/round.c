@@ -1,123 +1,160 @@
-#include "server/request/round.h"
+#include "server/request/round_inside.h"
 
 #include <stdlib.h>
 
 #include "server/base/check.h"
+#include "server/base/gate.h"
+#include "server/command/memcache/memcache.h"
 #include "server/command/users/permit.h"
-#include "server/herd/places.h"
 #include "server/herd/protect.h"
-#include "server/nodes/remote/ask/forward.h"
+#include "server/net/overload.h"
 #include "server/nodes/remote/ask/key_places.h"
-#include "server/nodes/remote/ask/outage.h"
-#include "server/nodes/remote/ask/protection_news.h"
-#include "server/nodes/remote/link/detour.h"
 #include "server/nodes/remote/link/link.h"
+#include "server/request/parse.h"
 #include "server/request/stages.h"
 
-enum { BUNDLED_BYTES = 4096 /* a longer request is sent by itself, because the store may keep its memory */ };
-
-/* A request that the round has examined. */
-struct step {
-    uint64_t hash;           /* of its key */
-    uint16_t node;           /* that served the key at this moment */
-    bool is_open_write;      /* it is a write that pushes wait for, and may not have been executed yet */
-    bool limits_key;         /* it is a trim, or changes a TTL */
-    bool is_pushed_to;       /* its key is that of a push */
-    struct forward *forward; /* NULL unless the request is for another node and has no reply yet */
-};
-
-struct round {
-    struct exec *x;
-    unsigned modes;
-    const struct entry *end;            /* of the batch */
-    const struct entry *entries[BATCH]; /* for each place of the queue */
-    struct ask *bundles[BATCH];         /* that are not sent yet */
-    unsigned bundles_len;
-    struct step steps[BATCH];
-    unsigned steps_len;
-    uint64_t hashes; /* a bit for the hash of each step, so that most keys need no search */
-    unsigned sent;   /* the requests before this place of the queue are under way */
-    /* The replies that this node has written are behind this mark of the output, in the form of an answer to
-     * a bundle. `own` gets them in the end. */
-    size_t mark;
-    struct ask *own;
-    struct ask *deferred; /* shared by the deferred requests */
-    bool runs;            /* see rule 3 */
-};
+enum { GROWTH = 4 /* of the queue and the steps, which begin with room for one batch */ };
 
 /* Properties of all requests with the same command and the same number of words. Most pipelines consist of
  * them. */
 struct kind {
     uint32_t flags;
-    bool again;   /* the next such request is like this one, and its key is e->key */
-    bool quick;   /* they may be bundled */
-    bool repeats; /* they may be executed twice */
-    bool pushes;  /* see rule 4 */
-    bool limits_key;
+    bool again;  /* the next such request is like this one, and its key is e->key */
+    bool quick;  /* this node may execute them before their turn */
     bool blocks; /* they may wait for an element, unlike GETLEASE (WRITES_TIME), which waits like GET */
 };
 
-/* Adds a request to the queue, as the last user of the ask. Returns NULL if memory is short. */
-static inline struct forward *add(struct round *r, const struct entry *e, struct ask *ask)
+bool round_has_entry(struct exec *x, const struct entry *e)
 {
-    struct session *s = r->x->session;
-    struct forward *f;
+    const struct batch *b = x->worker->batch;
 
-    if (ask == NULL || (s->queue == NULL && !queue_begin(r->x, (unsigned)(r->end - e))))
-        return NULL;
-    CHECK(s->queue->len < s->queue->cap);
-    r->entries[s->queue->len] = e;
-    f = queue_set(s, &s->queue->of[s->queue->len++], e, ask);
-    f->nth = ask->users;
-    return f;
+    return e < b->entries + b->len ||
+           (b->status == PARSE_DONE && overload_is_far(x->server, 0) && batch_extend(x->worker));
 }
 
-/* Returns the latest request of the round with this key, or NULL. */
-static inline const struct step *last_with_key(const struct round *r, const struct key *key)
+bool round_may_take(const struct exec *x, const struct entry *e)
 {
-    for (unsigned i = r->hashes >> key->hash % 64 & 1 ? r->steps_len : 0; i-- > 0;) {
-        if (r->steps[i].hash == key->hash)
-            return &r->steps[i];
-    }
-    return NULL;
+    return e->status == PARSE_DONE && e->command != NULL &&
+           command_arity_ok(e->command->arity, e->request.argc) &&
+           (!(x->session->modes & SESSION_LIMITED) || permit_at_once(x, e->command, &e->request) ||
+            permit_quietly(x, e->command, &e->request));
+}
+
+/* ---- steps and places ---- */
+
+static bool grow_steps(struct round *r)
+{
+    unsigned cap = r->steps_cap > 0 ? GROWTH * r->steps_cap : 2 * BATCH;
+    struct step *steps = cap <= ROUND_KEYS ? realloc(r->steps, cap * sizeof *steps) : NULL;
+
+    if (steps == NULL)
+        return false;
+    if (r->steps_cap == 0)
+        memset(r->buckets, 0, sizeof r->buckets);
+    r->steps = steps;
+    r->steps_cap = cap;
+    return true;
+}
+
+/* Returns the latest step with this key in a chain, or NULL. */
+static inline struct step *find_step(const struct round *r, uint16_t chain, uint64_t hash)
+{
+    while (chain != 0 && r->steps[chain - 1].hash != hash)
+        chain = r->steps[chain - 1].chain;
+    return chain != 0 ? &r->steps[chain - 1] : NULL;
 }
 
 /* A trim may also come before the push to its key, as in a sliding window. */
-static void stop_awaiting_limits(struct round *r, const struct key *key)
+static void stop_awaiting_limits(const struct round *r, struct step *last)
 {
-    for (struct step *s = r->steps; s < r->steps + r->steps_len; s++) {
-        if (s->hash == key->hash && s->limits_key)
-            s->is_open_write = false;
-    }
+    for (struct step *s = last; s != NULL && !s->is_pushed_to; s = find_step(r, s->chain, s->hash))
+        s->is_open_write &= !s->limits_key;
 }
 
-/* `last` is what last_with_key() has returned. */
-static inline void add_step(struct round *r, const struct key *key, uint16_t node, const struct kind *kind,
-                            const struct step *last)
+bool round_add_step(struct round *r, const struct command *c, uint32_t flags, uint64_t hash, uint16_t node,
+                    const struct forward **before)
 {
     struct session *s = r->x->session;
-    struct step step = {.hash = key->hash, .node = node, .limits_key = kind->limits_key};
+    struct step step = {
+        .hash = hash, .node = node, .place = STEP_NO_PLACE, .limits_key = command_limits_key(c)};
+    uint16_t *bucket = &r->buckets[hash % ROUND_BUCKETS];
+    struct step *last;
 
-    if (kind->pushes) {
-        s->pushed_key = (uint32_t)key->hash; /* its trim may be in the next round */
-        if (last != NULL && !last->is_pushed_to)
-            stop_awaiting_limits(r, key);
+    if (node == ROUTE_NOBODY || (r->steps_len == r->steps_cap && !grow_steps(r)))
+        return false;
+    /* Another worker may have moved the key to the joint node or back. */
+    if ((last = find_step(r, *bucket, hash)) != NULL && last->node != node)
+        return false;
+    if (last != NULL && last->place != STEP_NO_PLACE && round_place(r, last->place)->ask != r->own)
+        *before = round_place(r, last->place);
+    if (c->pushes) {
+        s->pushed_key = (uint32_t)hash; /* its trim may be in the next round */
+        stop_awaiting_limits(r, last);
     }
-    step.is_pushed_to = s->pushed_key == (uint32_t)key->hash || (last != NULL && last->is_pushed_to);
-    step.is_open_write =
-        (kind->flags & CMD_WRITE) && !kind->pushes && !(step.limits_key && step.is_pushed_to);
+    step.is_pushed_to = s->pushed_key == (uint32_t)hash || (last != NULL && last->is_pushed_to);
+    step.is_open_write = (flags & CMD_WRITE) && !c->pushes && !(step.limits_key && step.is_pushed_to);
+    step.chain = *bucket;
     r->steps[r->steps_len++] = step;
-    r->hashes |= (uint64_t)1 << key->hash % 64;
+    *bucket = (uint16_t)(r->steps_end = r->steps_len);
+    return true;
 }
 
-/* Returns true if the request of the last step could be executed before an earlier write of another key. The
- * writes in `bundle` do not count; it may be NULL. */
-static bool may_overtake_write(const struct round *r, const struct ask *bundle)
+struct forward *round_add(struct round *r, const struct entry *e, struct ask *ask, uint16_t node)
 {
-    const struct step *last = &r->steps[r->steps_len - 1];
+    struct session *s = r->x->session;
+    unsigned cap = s->queue != NULL ? s->queue->cap : 0;
+    struct forward *f;
 
-    for (const struct step *s = r->steps; s < last; s++) {
-        if (s->is_open_write && s->hash != last->hash && (s->forward == NULL || s->forward->ask != bundle))
+    if (ask == NULL)
+        return NULL;
+    if ((cap == 0 || s->queue->len == cap) &&
+        !queue_grow(r->x, cap > 0 ? GROWTH * cap : r->x->worker->batch->len)) {
+        ask_release(ask);
+        return NULL;
+    }
+    for (unsigned i = r->steps_at; i < r->steps_end; i++) {
+        if (r->steps[i].node == node)
+            r->steps[i].place = (uint16_t)s->queue->len;
+    }
+    f = queue_set(s, &s->queue->of[s->queue->len++], e, ask);
+    f->steps_at = (uint16_t)r->steps_at;
+    f->steps_end = (uint16_t)r->steps_end;
+    return f;
+}
+
+/* Like round_add(), with an ask that is never sent. It is created with the node `label` when it is needed. */
+static struct forward *add_shared(struct round *r, const struct entry *e, uint16_t node, struct ask **shared,
+                                  uint16_t label)
+{
+    struct forward *f;
+
+    if (*shared != NULL)
+        (*shared)->users++;
+    if ((f = round_add(r, e, *shared != NULL ? *shared : queue_ask(r->x), node)) == NULL)
+        return NULL;
+    *shared = f->ask;
+    f->ask->node = label;
+    f->nth = f->ask->users;
+    return f;
+}
+
+/* Returns true if the target would execute its next request only after this step. */
+static bool precedes(const struct round *r, const struct step *s, const struct target *t, bool bundled)
+{
+    const struct forward *f;
+
+    if (t == NULL || s->node != t->node || s->place == STEP_NO_PLACE ||
+        (f = round_place(r, s->place))->is_deferred)
+        return false;
+    return t->keeps_order || s->hash == r->steps[r->steps_at].hash || (bundled && f->ask == t->bundle);
+}
+
+bool round_overtakes_write(struct round *r, const struct target *t, bool bundled)
+{
+    while (r->first_open < r->steps_at && !r->steps[r->first_open].is_open_write)
+        r->first_open++;
+    for (unsigned i = r->steps_at; i-- > r->first_open;) {
+        if (r->steps[i].is_open_write && !precedes(r, &r->steps[i], t, bundled))
             return true;
     }
     return false;
@@ -133,24 +170,43 @@ static size_t begin_own(struct out *out)
     return at;
 }
 
-/* Keeps the reply that begins at this mark. If that is not possible, removes it and returns false. The
- * request is then executed again when it is its turn. */
-static bool end_own(struct round *r, const struct entry *e, size_t at, size_t pins, bool answered)
+/* Keeps the reply that begins at this mark. If that is not possible, removes it and returns NULL. The request
+ * is then executed again. */
+static struct forward *end_own(struct round *r, const struct entry *e, uint16_t node, size_t at, size_t pins,
+                               bool answered)
 {
     struct out *out = r->x->out;
+    struct forward *f = NULL;
 
-    if (answered && out->pins_len == pins && !out->failed) {
-        if (r->own != NULL)
-            r->own->users++;
-        else if ((r->own = queue_ask(r->x)) != NULL)
-            r->own->node = ROUTE_HERE;
-        if (add(r, e, r->own) != NULL) {
-            peer_put_result(out->data + at, PEER_OK, out->len - at - PEER_RESULT_HEAD);
-            return true;
-        }
-    }
-    out_cut(out, at, pins);
-    return false;
+    if (answered && out->pins_len == pins && !out->failed &&
+        (f = add_shared(r, e, node, &r->own, ROUTE_HERE)) != NULL)
+        peer_put_result(out->data + at, PEER_OK, out->len - at - PEER_RESULT_HEAD);
+    else
+        out_cut(out, at, pins);
+    return f;
+}
+
+static bool has_room_for_own(const struct round *r)
+{
+    return r->x->out->len - r->mark < EXEC_TURN_BYTES;
+}
+
+/* A client must not get the lease of a key with a rule while it waits for earlier keys, because other clients
+ * would wait for it. And if the reply is large, the request is executed again, so a lease would be lost. */
+static bool may_get_lease(struct exec *x, const struct entry *e, uint32_t flags)
+{
+    bool asks_for_it = (flags & CMD_SHOWS) && e->command->writes == WRITES_TIME;
+    struct store_peek found;
+
+    if (!asks_for_it && !protect_on(x))
+        return false;
+    if (flags & CMD_WRITE)
+        return asks_for_it || protect_has_rule(x, key_slice(&e->key));
+    if (x->declares && !gate_declare_too(x->server->gate, x->worker->index, e->key.hash))
+        return true;
+    if (store_look(x->store, x->local, &e->key, x->now, false, &found) != PEEK_MISS)
+        return found.len > BUNDLED_BYTES || (found.state != ITEM_LIVE && !state_is_typed(found.state));
+    return found.herded || (protect_on(x) && protect_has_rule(x, key_slice(&e->key)));
 }
 
 /* Executes a request for this node. Returns false if it is left for its turn. */
@@ -159,303 +215,239 @@ static bool run_here(struct round *r, struct entry *e, const struct kind *kind)
     struct exec *x = r->x;
     size_t pins = x->out->pins_len, at;
 
-    /* If the reply is large, the request is executed again. `mg` may have got a lease the first time. */
-    if (!kind->quick || !(kind->flags & (kind->flags & CMD_WRITE ? CMD_REPEATS : CMD_LASTS)) ||
-        x->turn_bytes == 0 || ((e->command->flags & CMD_SHOWS) && e->command->writes == WRITES_TIME))
-        return false;
-    if (kind->pushes && may_overtake_write(r, NULL))
+    if (!kind->quick || x->turn_bytes == 0 || !has_room_for_own(r) || may_get_lease(x, e, kind->flags) ||
+        (x->session->binary && !binary_is_well_formed(&e->request)) ||
+        (e->command->pushes && round_overtakes_write(r, NULL, false)))
         return false;
     at = begin_own(x->out);
     x->first_key = e->key;
     x->backing = NULL;
-    if (!end_own(r, e, at, pins, stages_run_at_once(x, e, r->modes)))
+    if (end_own(r, e, ROUTE_HERE, at, pins, stages_run_at_once(x, e, r->modes)) == NULL)
         return false;
-    r->steps[r->steps_len - 1].is_open_write = false;
+    r->steps[r->steps_at].is_open_write = false;
     return true;
 }
 
-static bool give_copy(struct round *r, const struct entry *e, struct slice copy, const struct near_read *read)
+static bool give_copy(struct round *r, const struct entry *e, uint16_t node, struct slice copy,
+                      const struct near_read *read)
 {
     struct exec *x = r->x;
     size_t at = begin_own(x->out);
 
-    return end_own(r, e, at, x->out->pins_len, near_give(x, e, copy, read));
+    return end_own(r, e, node, at, x->out->pins_len, has_room_for_own(r) && near_give(x, e, copy, read)) !=
+           NULL;
+}
+
+bool round_copy_part(struct round *r, const struct entry *e, uint16_t node, const struct request *part,
+                     uint64_t *tickets)
+{
+    struct exec *x = r->x;
+    struct slice reply;
+    struct forward *f;
+    size_t at;
+
+    if (!has_room_for_own(r) || (reply = near_find_part(x, e->command, part, node, tickets)).data == NULL)
+        return false;
+    at = begin_own(x->out);
+    out_append(x->out, reply.data, reply.len);
+    if ((f = end_own(r, e, node, at, x->out->pins_len, true)) != NULL)
+        f->kind = FORWARD_PART;
+    return f != NULL;
 }
 
 /* ---- requests for other nodes ---- */
 
-static void send_bundle(struct round *r, struct ask *bundle)
-{
-    struct queue *q = r->x->session->queue;
-    const struct request *requests[BATCH];
-    struct call_options o = ask_options(r->x, bundle, PEER_BUNDLE);
-    unsigned n = 0, last = 0;
-    bool writes = false, is_patient = false;
-
-    _Static_assert((int)BATCH <= (int)PEER_BUNDLE_MOST, "a node takes and remembers no more requests");
-    for (unsigned i = r->sent; n < bundle->users; i++) {
-        if (q->of[i].ask == bundle) {
-            requests[n++] = &r->entries[last = i]->request;
-            r->x->session->forwarded_lease |= r->entries[i]->command->leases;
-            writes |= q->of[i].writes;
-            if (q->of[i].writes && !is_patient)
-                is_patient = outage_max_wait_of(r->x, r->entries[i], &r->entries[i]->key) == MAX_WAIT_FULL;
-        }
-    }
-    CHECK(last < q->len);
-    if (n > 1) {
-        if (!is_patient) /* a read of a kept key is sent again, and goes on waiting */
-            outage_limit_call(r->x, bundle, bundle->node, writes, bundle->deadline, &o);
-        ask_sent(r->x, bundle, bundle->node, call_bundle(r->x->worker, bundle->node, requests, n, &o));
-        return;
-    }
-    q->of[last].nth = 0; /* by itself, the request may also wait at the other node */
-    forward_send(r->x, &q->of[last], r->entries[last], &r->entries[last]->key, 0);
-}
-
-static void send_bundles(struct round *r)
-{
-    for (unsigned i = 0; i < r->bundles_len; i++)
-        send_bundle(r, r->bundles[i]);
-    r->bundles_len = 0;
-    r->sent = r->x->session->queue->len;
-}
-
-static struct ask *bundle_for(const struct round *r, uint16_t node)
-{
-    for (unsigned i = 0; i < r->bundles_len; i++) {
-        if (r->bundles[i]->node == node)
-            return r->bundles[i];
-    }
-    return NULL;
-}
-
-static bool takes_bundles(const struct exec *x, uint16_t node)
-{
-    return link_knows(links_to(x->worker->links, node),
-                      x->session->dialect == DIALECT_RESP ? PEER_KNOWS_BUNDLES : PEER_KNOWS_TEXT_BUNDLES);
-}
-
-static bool fits_bundle(const struct exec *x, const struct entry *e, const struct kind *kind)
-{
-    return kind->quick && (x->session->modes & ~(unsigned)SESSION_LIMITED) == 0 &&
-           e->end - e->begin <= BUNDLED_BYTES;
-}
-
-static bool is_sent(const struct round *r, const struct forward *f)
-{
-    return f < &r->x->session->queue->of[r->sent];
-}
-
-/* Returns true if the other node would notice that it has not executed this request, and would then leave out
- * a later one for the same key (rule 2). */
+/* Returns true if a node of rule 6 would notice that it has not executed this request, and would then leave
+ * out a later one for the same key. */
 static bool may_be_followed(const struct forward *f)
 {
     return f->nth == 0 && f->ask->state == ASK_SENT && link_knows(f->ask->call->link, PEER_KNOWS_FOLLOWS);
 }
 
-/* Returns false if the request is only sent when it is its turn. */
-static bool send_alone(struct round *r, struct forward *f, const struct entry *e, const struct key *key,
-                       const struct forward *before)
-{
-    f->nth = 0;
-    send_bundles(r); /* the node gets the requests in their order */
-    if ((before == NULL || may_be_followed(before)) && !(e->command->pushes && may_overtake_write(r, NULL)))
-        forward_send(r->x, f, e, key, before != NULL ? PEER_FOLLOWS : 0);
-    return f->ask->state == ASK_SENT;
-}
-
-/* Sends the request of the last step, or adds it to a bundle. `before` is the previous request for the same
- * key that has no reply yet, or NULL. Returns false if no further request may be sent. */
-static bool send(struct round *r, const struct entry *e, const struct key *key, const struct kind *kind,
-                 const struct near_read *read, struct forward *before)
+/* Sends the current request, or adds it to a bundle. `before` is what round_add_step() has found. Returns
+ * false if no further request may be sent. */
+static bool send(struct round *r, struct target *t, const struct entry *e, const struct key *key,
+                 const struct kind *kind, const struct near_read *read, const struct forward *before)
 {
     struct exec *x = r->x;
-    struct step *step = &r->steps[r->steps_len - 1];
-    uint16_t node = step->node;
-    struct ask *a = bundle_for(r, node);
+    bool follows = before != NULL && !t->keeps_order, may_go = true;
+    bool bundled = round_fits_bundle(x, t, e) && (!follows || before->ask == t->bundle);
     struct forward_notes *notes = NULL;
-    bool follows = before != NULL && is_sent(r, before), bundled;
     struct forward *f;
 
-    /* If one of the requests took a detour, their order could change. */
-    if ((follows && !may_be_followed(before)) || (a == NULL && detour_to(x->worker, node, 0) != node))
+    if (follows && before->ask != t->bundle && !may_be_followed(before))
         return false;
-    if (!kind->quick || read->ticket != 0 || protect_on(x))
+    if (!bundled || read->ticket != 0 || protect_on(x))
         notes = forward_prepare(x, e, key, read);
-    bundled = fits_bundle(x, e, kind) && !follows && (notes == NULL || !notes->has_miss) &&
-              (a != NULL || takes_bundles(x, node));
-    if (bundled && a != NULL) {
-        a->users++;
-        a->repeats &= kind->repeats;
-    } else if ((a = queue_ask(x)) != NULL) {
-        a->node = node;
-        a->repeats = kind->repeats;
+    bundled = bundled && round_bundle_notes(x, t, e, notes);
+    if (!bundled && !t->keeps_order) {
+        round_flush(r, t);
+        may_go = (!follows || may_be_followed(before)) &&
+                 !(e->command->pushes && round_overtakes_write(r, t, false));
     }
-    if ((f = step->forward = add(r, e, a)) == NULL) {
-        if (a != NULL)
-            ask_release(a);
+    if (!may_go || (f = round_add(r, e, round_ask(r, t, bundled, kind->flags), t->node)) == NULL) {
+        if (notes != NULL && notes->has_miss)
+            remote_miss_end(x->worker, x->session, &notes->miss, notes->reads, (struct slice){0});
         free(notes);
         return false;
     }
     f->notes = notes;
     f->writes = kind->flags & CMD_WRITE;
-    if (before != NULL)
-        before->next_of_key = (uint8_t)(f - before);
-    if (!bundled)
-        return send_alone(r, f, e, key, before) && !kind->blocks;
-    if (f->writes && x->server->standby != NULL)
-        protection_news_note_write(x, node);
-    if (a->users == 1)
-        r->bundles[r->bundles_len++] = a;
-    return true;
+    if (bundled)
+        round_bundle(r, t, f, e, &e->request);
+    else
+        round_send_request(r, t, f, e, key, follows ? PEER_FOLLOWS : 0);
+    return !t->is_closed && !kind->blocks;
 }
 
-/* Returns true if the request of the last step has to be deferred. */
-static inline bool has_to_wait(const struct round *r, const struct entry *e, const struct kind *kind,
-                               const struct forward *before)
+/* Reserves a place in the queue for the current request. Returns false if the round has to end before it. */
+static bool defer(struct round *r, const struct target *t, const struct entry *e, const struct kind *kind)
 {
-    uint16_t node = r->steps[r->steps_len - 1].node;
-
-    if (before != NULL && before->is_deferred)
-        return true;
-    return kind->pushes && may_overtake_write(r, fits_bundle(r->x, e, kind) ? bundle_for(r, node) : NULL);
-}
-
-/* Reserves a place in the queue for the request of the last step. Returns false if the round has to end
- * before it. */
-static bool defer(struct round *r, const struct entry *e, const struct kind *kind, struct forward *before)
-{
-    struct step *step = &r->steps[r->steps_len - 1];
     struct forward *f;
 
-    if (!fits_bundle(r->x, e, kind))
-        return false;
     CHECK(r->x->session->queue != NULL); /* the first request of a round has nothing to wait for */
-    if (r->deferred != NULL)
-        r->deferred->users++;
-    else if ((r->deferred = queue_ask(r->x)) != NULL)
-        r->deferred->node = ROUTE_NOBODY;
-    if ((f = step->forward = add(r, e, r->deferred)) == NULL)
+    /* Each write that is left for its turn costs the pushes behind it a round trip. A new round executes
+     * them. */
+    if (r->could_run && r->has_left_write && e - r->first >= BATCH)
+        return false;
+    if ((kind->flags & CMD_BLOCKING) || !(t->keeps_order || round_fits_bundle(r->x, t, e)) ||
+        (f = add_shared(r, e, t->node, &r->deferred, ROUTE_NOBODY)) == NULL)
         return false;
     f->is_deferred = true;
     f->writes = kind->flags & CMD_WRITE;
-    if (before != NULL)
-        before->next_of_key = (uint8_t)(f - before);
     return true;
 }
 
 /* ---- the round ---- */
 
-/* Returns the key of a request that may be handled before its turn. Otherwise, the key has no data. */
+/* Returns the key of a request that has one, and may be handled before its turn. Otherwise, it has no data.
+ */
 static inline struct key examine(const struct exec *x, const struct entry *e, struct kind *kind,
                                  uint8_t *room)
 {
     const struct command *c = e->command;
     struct key key;
+    bool is_first_key;
 
     if (kind->again && e->repeats && e->key.data != NULL)
         return e->key;
     kind->again = false;
-    if (e->status != PARSE_DONE || c == NULL || !command_arity_ok(c->arity, e->request.argc) ||
-        (c->flags & CMD_EXCLUSIVE) ||
+    if ((c->flags & CMD_EXCLUSIVE) ||
         ((c->flags & CMD_MOVABLE_KEYS) && plan_needs_joint_node(x, c, &e->request)))
         return (struct key){0};
     key = entry_key(x, e, room);
+    is_first_key = key.data == e->key.data && key.db == e->key.db && key.data != NULL;
     kind->flags = command_flags(c, &e->request);
     kind->blocks = (kind->flags & CMD_BLOCKING) && c->writes != WRITES_TIME;
-    kind->pushes = c->pushes;
-    kind->limits_key = command_limits_key(c);
-    kind->repeats = forward_repeats(x, kind->flags);
-    kind->quick =
-        (kind->flags & (CMD_FAST | CMD_BRIEF)) && !(c->flags & CMD_BLOCKING) && key.data == e->key.data;
-    kind->again = key.data == e->key.data && key.db == e->key.db && key.data != NULL &&
-                  c->flags_with == NULL && c->keys_with == NULL;
+    /* If the reply is large, the request is executed again. */
+    kind->quick = is_first_key && (kind->flags & (CMD_FAST | CMD_BRIEF)) && !(c->flags & CMD_BLOCKING) &&
+                  (kind->flags & CMD_WRITE ? kind->flags & CMD_REPEATS : c->flags & CMD_LASTS);
+    kind->again = is_first_key && c->flags_with == NULL && c->keys_with == NULL;
     return key;
 }
 
-/* Returns true if a near copy has answered the first request, so that no round begins. */
-static bool look_through(struct round *r, struct entry *e)
+/* Returns true if the round has read the current key so often that a near copy should answer the rest. Only a
+ * new round can use one. This is checked once for each batch. */
+static bool awaits_copy(const struct round *r, const struct entry *e)
 {
-    struct exec *x = r->x;
-    uint8_t room[COMMAND_KEY_ROOM];
-    struct kind kind = {.again = false};
+    const struct step *s = &r->steps[r->steps_at];
+    unsigned reads = 0;
 
-    for (const struct entry *first = e; e < r->end; e++) {
-        struct key key = examine(x, e, &kind, room);
-        struct near_read read = {.ticket = 0};
-        struct slice copy = {0};
-        uint16_t node =
-            key.data != NULL ? key_holder(x->worker, &key, entry_key_slot(e, &key)) : ROUTE_NOBODY;
-        const struct step *last;
-        struct forward *before;
-
-        if (e != first && key.data == NULL && e->status == PARSE_DONE && e->command != NULL &&
-            (e->command->flags & CMD_PASSABLE)) {
-            r->runs = false;
-            continue;
-        }
-        if (node == ROUTE_NOBODY || (node == ROUTE_HERE && e == first))
-            break;
-        /* The request leaves before its turn, so it does not pass check_user. */
-        if ((r->modes & SESSION_LIMITED) && !permit_at_once(x, e->command, &e->request))
-            break;
-        /* Another worker may have moved the key to the joint node or back. */
-        if ((last = last_with_key(r, &key)) != NULL && last->node != node)
-            break;
-        add_step(r, &key, node, &kind, last);
-        if (node == ROUTE_HERE) {
-            r->runs = r->runs && run_here(r, e, &kind);
-            if (kind.blocks)
-                break;
-            continue;
-        }
-        before = last != NULL ? last->forward : NULL;
-        if (has_to_wait(r, e, &kind, before)) {
-            if (!defer(r, e, &kind, before))
-                break;
-            continue;
-        }
-        if (kind.flags & CMD_LASTS)
-            copy = near_find(x, e, &key, node, &read);
-        if (copy.data != NULL && e == first)
-            return !(r->modes & SERVER_MONITORED) && near_give(x, e, copy, &read);
-        /* The earlier request may change the value, or see a newer one than that of the copy. */
-        if ((copy.data == NULL || before != NULL || !give_copy(r, e, copy, &read)) &&
-            !send(r, e, &key, &kind, &read, before))
-            break;
-    }
-    return false;
+    if ((e - r->first) % BATCH != 0 || option_live(r->x->options, near_copies) == 0)
+        return false;
+    while ((s = find_step(r, s->chain, s->hash)) != NULL && !s->is_open_write)
+        reads++;
+    return reads >= BATCH;
 }
 
-bool round_run(struct exec *x, struct entry *e, unsigned modes)
+enum take_result {
+    TAKEN,
+    ENDS_ROUND,
+    ANSWERED /* a near copy has answered the first request, so no round begins */
+};
+
+static enum take_result take_remote(struct round *r, const struct entry *e, const struct key *key,
+                                    const struct kind *kind, uint16_t node)
+{
+    struct exec *x = r->x;
+    struct near_read read = {.ticket = 0};
+    struct slice copy = kind->flags & CMD_LASTS ? near_find(x, e, key, node, &read) : (struct slice){0};
+    const struct forward *before = NULL;
+    struct target *t;
+
+    if (copy.data != NULL && e == r->first)
+        return !(r->modes & SERVER_MONITORED) && near_give(x, e, copy, &read) ? ANSWERED : ENDS_ROUND;
+    if (!round_add_step(r, e->command, kind->flags, key->hash, node, &before))
+        return ENDS_ROUND;
+    /* An earlier request may change the value, or see a newer one than that of the copy. */
+    if (copy.data != NULL && before == NULL && give_copy(r, e, node, copy, &read))
+        return TAKEN;
+    if (before != NULL && (kind->flags & CMD_LASTS) && awaits_copy(r, e))
+        return ENDS_ROUND;
+    if ((t = round_target(r, node)) == NULL || t->is_closed || (!t->keeps_order && e - r->first >= BATCH))
+        return ENDS_ROUND;
+    if ((before != NULL && before->is_deferred) ||
+        (e->command->pushes && round_overtakes_write(r, t, round_fits_bundle(x, t, e))))
+        return defer(r, t, e, kind) ? TAKEN : ENDS_ROUND;
+    return send(r, t, e, key, kind, &read, before) ? TAKEN : ENDS_ROUND;
+}
+
+static enum take_result take_one_key(struct round *r, struct entry *e, const struct key *key,
+                                     const struct kind *kind)
+{
+    uint16_t node = key_holder(r->x->worker, key, entry_key_slot(e, key));
+    const struct forward *before = NULL;
+
+    if (node == ROUTE_NOBODY || (r->holds_scripts && command_is_script(e->command)))
+        return ENDS_ROUND;
+    if (node != ROUTE_HERE)
+        return take_remote(r, e, key, kind, node);
+    if (e == r->first || !round_add_step(r, e->command, kind->flags, key->hash, node, &before))
+        return ENDS_ROUND;
+    r->runs = r->runs && run_here(r, e, kind);
+    r->has_left_write |= r->steps[r->steps_at].is_open_write;
+    return kind->blocks ? ENDS_ROUND : TAKEN;
+}
+
+static enum take_result look_through(struct round *r, struct entry *e)
+{
+    uint8_t room[COMMAND_KEY_ROOM];
+    struct kind kind = {.again = false};
+    enum take_result taken = TAKEN;
+
+    for (; taken == TAKEN && round_has_entry(r->x, e) && round_may_take(r->x, e); e++) {
+        struct key key = examine(r->x, e, &kind, room);
+
+        r->steps_at = r->steps_end = r->steps_len;
+        if (key.data != NULL)
+            taken = take_one_key(r, e, &key, &kind);
+        else if (e != r->first && (e->command->flags & CMD_PASSABLE))
+            r->runs = false;
+        else if ((e = round_take_several(r, e)) == NULL)
+            break;
+    }
+    return taken;
+}
+
+/* Returns true if a near copy has answered the request. */
+static bool __attribute__((noinline)) begin_round(struct exec *x, struct entry *e, unsigned modes)
 {
     struct session *s = x->session;
-    const struct batch *b = x->worker->batch;
-    const struct routes *routes = x->worker->routes.routes;
     const struct key first_key = x->first_key;
     const char *doing = session_does(s);
-    struct round r; /* without an initializer, which would clear the arrays */
+    struct round r;
 
-    /* A request that has waited for an element (HOLDS_POP) may have got it already. If its key has left this
-     * node since then, another node would take a second element, which no client would get. */
-    if (x->asked != NULL || e + 1 >= b->entries + b->len || routes_all_here(x->server, routes) ||
-        !queue_is_plain_if_permitted(x, 0) || (s->holding & (HOLDS_GATHER | HOLDS_JOINT | HOLDS_POP)) ||
-        session_waits_no_more(s))
-        return false;
-    r.x = x;
+    round_init(&r, x, e);
     r.modes = modes;
-    r.end = b->entries + b->len;
-    r.bundles_len = r.steps_len = r.sent = 0;
-    r.hashes = 0;
     r.mark = out_mark(x->out);
-    r.own = r.deferred = NULL;
-    r.runs =
-        modes == SERVER_CLUSTER && x->server->standby == NULL && s->outcome == PARK_FRESH && !protect_on(x);
-    if (look_through(&r, e))
+    r.runs = r.could_run = modes == SERVER_CLUSTER && x->server->standby == NULL && s->outcome == PARK_FRESH;
+    if (look_through(&r, e) == ANSWERED)
         return true;
+    round_end_sending(&r);
     if (s->queue != NULL)
-        send_bundles(&r);
+        queue_keep_steps(s, r.steps, r.steps_len, r.steps_cap);
+    else
+        free(r.steps);
     if (r.own != NULL) {
         if (x->out->failed || !ask_answer(r.own, (struct slice){x->out->data + r.mark, x->out->len - r.mark}))
             r.own->end = CALL_LOST;
@@ -466,96 +458,16 @@ bool round_run(struct exec *x, struct entry *e, unsigned modes)
     return false;
 }
 
-/* ---- deferred requests ---- */
-
-/* Such a request cannot be bundled; see struct forward_notes. */
-static bool may_need_miss_notes(struct exec *x, const struct entry *e)
+bool round_run(struct exec *x, struct entry *e, unsigned modes)
 {
-    return protect_on(x) && ((e->command->flags & CMD_ASKS_LATE) ||
-                             misses_find(x->session, e->key.hash, places_owner(x)) != NULL);
-}
+    const struct session *s = x->session;
 
-/* Returns true if a deferred request can go to this node in a bundle, without passing the stages. */
-static bool may_resume(struct exec *x, const struct entry *e, uint16_t node)
-{
-    return node < ROUTE_HERE && detour_to(x->worker, node, 0) == node && takes_bundles(x, node) &&
-           !may_need_miss_notes(x, e) &&
-           (!(x->session->modes & SESSION_LIMITED) || permit_at_once(x, e->command, &e->request));
-}
-
-/* Moves the deferred request of the last step into a bundle. Returns false if it has to wait longer. */
-static bool resume(struct round *r, struct forward *f, const struct entry *e, const struct kind *kind)
-{
-    struct exec *x = r->x;
-    struct step *step = &r->steps[r->steps_len - 1];
-    struct ask *bundle = bundle_for(r, step->node);
-
-    if (!may_resume(x, e, step->node) || (kind->pushes && may_overtake_write(r, bundle)))
+    /* A request that has waited for an element (HOLDS_POP) may have got it already. If its key has left this
+     * node since then, another node would take a second element, which no client would get. */
+    if (x->asked != NULL || !queue_is_plain_if_permitted(x, 0) ||
+        routes_all_here(x->server, x->worker->routes.routes) ||
+        (s->holding & (HOLDS_GATHER | HOLDS_JOINT | HOLDS_POP)) || session_waits_no_more(s) ||
+        !round_has_entry(x, e + 1))
         return false;
-    if (bundle != NULL) {
-        bundle->users++;
-        bundle->repeats &= kind->repeats;
-    } else if ((bundle = queue_ask(x)) != NULL) {
-        bundle->node = step->node;
-        bundle->repeats = kind->repeats;
-        r->bundles[r->bundles_len++] = bundle;
-    } else {
-        return false;
-    }
-    ask_release(f->ask);
-    f->ask = bundle;
-    f->nth = bundle->users;
-    f->is_deferred = false;
-    step->forward = f;
-    r->entries[f - x->session->queue->of] = e;
-    if (f->writes && x->server->standby != NULL)
-        protection_news_note_write(x, step->node);
-    return true;
-}
-
-/* Examines the rest of the round again, up to the first request that is under way or still has to wait. */
-static void resume_ready(struct round *r, struct entry *e)
-{
-    struct exec *x = r->x;
-    struct queue *q = x->session->queue;
-    uint8_t room[COMMAND_KEY_ROOM];
-    struct kind kind = {.again = false};
-
-    for (unsigned i = q->at; i < q->len && e < r->end; e++) {
-        /* A request without a place in the queue was left for its turn at this node. */
-        struct forward *f = q->of[i].ends == queue_place(x->session, e->end) ? &q->of[i++] : NULL;
-        struct key key = examine(x, e, &kind, room);
-        const struct step *last;
-        uint16_t node;
-
-        if (f != NULL && !f->is_deferred && queue_has_reply(f))
-            continue;
-        if ((f != NULL && !f->is_deferred) || key.data == NULL)
-            break;
-        node = f != NULL ? key_holder(x->worker, &key, entry_key_slot(e, &key)) : ROUTE_HERE;
-        if ((last = last_with_key(r, &key)) != NULL && last->node != node)
-            break;
-        add_step(r, &key, node, &kind, last);
-        if (f != NULL && !resume(r, f, e, &kind))
-            break;
-    }
-}
-
-void round_resume(struct exec *x, struct entry *e)
-{
-    struct session *s = x->session;
-    const struct batch *b = x->worker->batch;
-    struct round r = {.x = x, .end = b->entries + b->len, .sent = s->queue->at};
-    uint32_t pushed_key = s->pushed_key;
-
-    if (queue_first(s)->ends != queue_place(s, e->end))
-        return;
-    /* The last request of the queue leaves it, so that it can begin the next round. */
-    if (s->queue->at + 1 < s->queue->len && queue_is_plain_if_permitted(x, 0) && !session_waits_no_more(s))
-        resume_ready(&r, e);
-    s->pushed_key = pushed_key;
-    if (r.bundles_len > 0)
-        send_bundles(&r);
-    else
-        queue_pop(s);
+    return begin_round(x, e, modes) || (s->queue != NULL && round_continue(x, e));
 }

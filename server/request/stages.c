@@ -10,6 +10,7 @@
 #include "server/core/pause.h"
 #include "server/core/scripts.h"
 #include "server/core/transaction.h"
+#include "server/command/admission/admission.h"
 #include "server/command/admission/kept_writes.h"
 #include "server/command/memcache/memcache.h"
 #include "server/command/refuse.h"
@@ -31,6 +32,7 @@
 #include "server/nodes/remote/ask/lend.h"
 #include "server/nodes/remote/ask/queue.h"
 #include "server/nodes/remote/ask/tracked.h"
+#include "server/nodes/remote/gather/several_nodes.h"
 #include "server/nodes/remote/snapshot/snapshot_share.h"
 #include "server/request/round.h"
 #include "server/request/memcached.h"
@@ -420,36 +422,77 @@ static inline bool may_go_last(const struct exec *x, const struct entry *e)
     return is_before(x->steady, late_delete_turn(x->worker)) && request_deletes(e->command, &e->request);
 }
 
-/* Returns true for most requests in a cluster: they have one key, which this node serves, and no stage would
- * do anything with them. */
-static inline __attribute__((always_inline)) bool is_simply_here(const struct exec *x, struct entry *e,
-                                                                 unsigned modes)
+/* Returns true if only the keys of the request could give a stage something to do. */
+static inline bool is_ordinary(const struct exec *x, const struct entry *e, unsigned modes)
+{
+    const struct routes *routes = x->worker->routes.routes;
+
+    return modes == SERVER_CLUSTER &&
+           (x->session->holding & ~(unsigned)(HOLDS_FORWARDS | HOLDS_TRANSACTION)) == 0 && routes != NULL &&
+           !routes->pulls && e->key.data != NULL && e->key.db == x->db && e->command->row_with == NULL &&
+           e->command->refused_in_cluster == NULL && !(e->command->flags & CMD_NOT_QUEUED);
+}
+
+/* Returns true if this node serves a key of the request, and no stage would do anything about it. */
+static inline __attribute__((always_inline)) bool is_simply_here(const struct exec *x, const struct entry *e,
+                                                                 uint64_t hash, unsigned slot)
 {
     const struct server *server = x->server;
-    const struct routes *routes = x->worker->routes.routes;
-    unsigned slot;
 
-    if (modes != SERVER_CLUSTER || (x->session->holding & ~(unsigned)HOLDS_FORWARDS) != 0 || routes == NULL ||
-        routes->pulls || e->key.data == NULL || e->key.db != x->db || e->command->row_with != NULL ||
-        e->command->refused_in_cluster != NULL || (e->command->flags & CMD_NOT_QUEUED) ||
-        !command_is_of_one_key(e->command, &e->request))
-        return false;
-    slot = entry_slot(e);
-    return routes_holder(routes, slot) == ROUTE_HERE && !joint_keys_in_slot(server->joint_keys, slot) &&
+    return routes_holder(x->worker->routes.routes, slot) == ROUTE_HERE &&
+           !joint_keys_in_slot(server->joint_keys, slot) &&
            (!(command_flags(e->command, &e->request) & CMD_WRITE) ||
-            (!may_go_last(x, e) && !read_locks_cover(server->read_locks, e->key.hash) &&
+            (!may_go_last(x, e) && !read_locks_cover(server->read_locks, hash) &&
              (!loans_watch_changes(server->loans, x->steady) ||
-              !loans_have(server->loans, e->key.hash, x->steady))));
+              !loans_have(server->loans, hash, x->steady))));
+}
+
+/* In a cluster without further modes, nobody observes the request. */
+static inline void run_unobserved(struct exec *x, struct entry *e)
+{
+    if (x->session->dialect == DIALECT_RESP)
+        command_run(x, e->command, &e->request);
+    else
+        memcached_run(x, e);
 }
 
 bool stages_run_here(struct exec *x, struct entry *e, unsigned modes)
 {
-    if (!is_simply_here(x, e, modes))
+    if (!is_ordinary(x, e, modes) || !command_is_of_one_key(e->command, &e->request) ||
+        !is_simply_here(x, e, e->key.hash, entry_slot(e)))
         return false;
-    if (x->session->dialect == DIALECT_RESP) /* in these modes, nobody observes the request */
-        command_run(x, e->command, &e->request);
-    else
-        memcached_run(x, e);
+    run_unobserved(x, e);
+    return true;
+}
+
+static bool declare_too(const struct exec *x, uint64_t hash)
+{
+    return !x->declares || gate_declare_too(x->server->gate, x->worker->index, hash);
+}
+
+/* Like stages_run_here(), for several keys. A write of much data or of kept keys may have to wait at the
+ * gate, and its keys could leave meanwhile. */
+static bool run_several_here(struct exec *x, struct entry *e, unsigned modes)
+{
+    const struct request *rq = &e->request;
+    bool writes = e->command->flags & CMD_WRITE;
+    struct key_words keys;
+
+    if (!is_ordinary(x, e, modes) || !several_nodes_divide(e->command, rq) ||
+        (writes && admission_needs_to_be_alone(x, rq)))
+        return false;
+    keys = command_keys(e->command, rq);
+    for (uint32_t i = keys.first; i <= keys.last; i += keys.step) {
+        struct slice name = rq->argv[i];
+        uint64_t hash;
+
+        if (name.len > STORE_KEY_MAX || (writes && store_keeps(x->store, x->db, name)))
+            return false;
+        hash = store_key_in(x->store, x->db, name).hash;
+        if (!declare_too(x, hash) || !is_simply_here(x, e, hash, slot_of_key(name)))
+            return false;
+    }
+    run_unobserved(x, e);
     return true;
 }
 
@@ -459,8 +502,7 @@ bool stages_run_at_once(struct exec *x, struct entry *e, unsigned modes)
     size_t mark = out_mark(x->out), pins = x->out->pins_len;
 
     if ((s->dialect == DIALECT_RESP && !command_arity_ok(e->command->arity, e->request.argc)) ||
-        (x->declares && !gate_declare_too(x->server->gate, x->worker->index, e->key.hash)) ||
-        !stages_run_here(x, e, modes))
+        !declare_too(x, e->key.hash) || !(stages_run_here(x, e, modes) || run_several_here(x, e, modes)))
         return false;
     if (s->parked == PARK_NOT && !(s->holding & HOLDS_FILL) && s->producer == NULL)
         return true;
@@ -538,13 +580,12 @@ static bool run_permitted(struct exec *x, struct entry *e, unsigned modes)
 
 void stages_run(struct exec *x, struct entry *e, unsigned modes)
 {
-    const struct forward *f = queue_first(x->session);
+    const struct forward *f;
 
-    if (f != NULL && f->is_deferred) {
-        round_resume(x, e);
-        f = queue_first(x->session);
-    }
     modes = stages_modes(x, modes);
+    if (x->session->queue != NULL && round_continue(x, e))
+        return;
+    f = queue_first(x->session);
     /* a request that was sent to another node has its reply there, even if its key is here now */
     if ((f == NULL || f->ends > queue_place(x->session, e->end)) &&
         (modes & SESSION_LIMITED ? run_permitted(x, e, modes) : stages_run_here(x, e, modes)))

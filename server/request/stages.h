@@ -20,7 +20,7 @@ void stages_run(struct exec *x, struct entry *e, unsigned modes);
  * is what stages_modes() has returned. */
 bool stages_run_here(struct exec *x, struct entry *e, unsigned modes);
 /* The same, but also returns false if the request would have to wait. Then it has left nothing behind, and
- * can be executed again later. */
+ * can be executed again later. It also takes MGET, DEL and their relatives with several keys. */
 bool stages_run_at_once(struct exec *x, struct entry *e, unsigned modes);
 
 #endif

@@ -66,7 +66,7 @@ static void visit_input(struct walk *walk, uint8_t *data, size_t len, union disp
     struct batch *in_use = w->batch;
     struct dispatch_input in = {.data = data, .len = len, .session = walk->x->session, .parser = &parser};
 
-    w->batch = batch_new();
+    w->batch = batch_new(BATCH);
     while (w->batch != NULL && !walk->has_ended && batch_fill(w, &in)) {
         visit_batch(walk, w->batch, w->batch->len);
         walk->has_ended |= w->batch->status != PARSE_DONE || w->batch->end == len;

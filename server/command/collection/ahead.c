@@ -78,7 +78,7 @@ static bool add_requests(struct exec *x, struct batch *b, unsigned at, uint32_t 
     unsigned i = at;
 
     b->loaded = b->len;
-    for (; i < b->len && are_alike(b->entries + at, b->entries + i); i++) {
+    for (; i < b->len && l->pins < BATCH && are_alike(b->entries + at, b->entries + i); i++) {
         const struct entry *e = &b->entries[i];
         bool same_key = i > at && e->key.hash == e[-1].key.hash;
 

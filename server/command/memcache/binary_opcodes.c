@@ -28,7 +28,7 @@ static uint32_t cas_flags(uint32_t flags, const struct request *rq)
 #define ONE_KEY                 .first_key = 1, .last_key = 1, .key_step = 1
 #define NAMED(verb)             ROW(verb, 0)
 #define PASSES(verb)            ROW(verb, CMD_PASSABLE)
-#define READS(verb)             ROW(verb, CMD_READONLY | CMD_LASTS | CMD_SHOWS | CMD_ASKS_LATE, ONE_KEY)
+#define READS(verb)             ROW(verb, CMD_READONLY | CMD_BRIEF | CMD_LASTS | CMD_SHOWS | CMD_ASKS_LATE, ONE_KEY)
 #define TOUCHES(verb)           ROW(verb, CMD_WRITE | CMD_REPEATS, ONE_KEY, .writes = WRITES_TIME)
 #define TOUCHES_AND_SHOWS(verb) ROW(verb, CMD_WRITE | CMD_REPEATS | CMD_SHOWS, ONE_KEY, .writes = WRITES_TIME)
 #define STORES(verb)                                                                                         \
@@ -130,6 +130,14 @@ const struct command *binary_command(const struct request *rq)
     const struct verb *verb = verb_of(binary_header_decode(rq->argv[0].data).opcode);
 
     return verb != NULL ? &verb->command : NULL;
+}
+
+bool binary_is_well_formed(const struct request *rq)
+{
+    struct binary_header h = binary_header_decode(rq->argv[0].data);
+    const struct verb *verb = verb_of(h.opcode);
+
+    return verb != NULL && h.key_len <= BINARY_KEY_MAX && parts_suit(verb, &h);
 }
 
 bool binary_needs_no_login(const struct request *rq)

@@ -48,6 +48,8 @@ void memcache_meta_answer_written(struct exec *x, const struct request *rq, bool
 /* Refuses an unfinished packet because it is too long for a client that has not yet sent its password. `head`
  * is the header of the packet. */
 void binary_refuse_stranger(struct exec *x, const uint8_t *head);
+/* Returns false if the packet is unknown, or would close its connection. */
+bool binary_is_well_formed(const struct request *rq);
 /* Returns true for the packets of SASL, and those that a client may send before them. */
 bool binary_needs_no_login(const struct request *rq);
 

@@ -503,6 +503,21 @@ static bool is_executed(const struct exec *x, const struct entry *e, const struc
            !script_text_is_missing(e->command, (struct slice){out->data + reply, out->len - reply});
 }
 
+/* The bundle of an older node is a round by itself. */
+static bool is_of_round(const struct peer_header *header)
+{
+    return header->kind == PEER_BUNDLE || (header->marks & (PEER_BEGINS_ROUND | PEER_IN_ROUND));
+}
+
+/* Notes whether the requests of a frame were executed at once. */
+static void note_order(struct exec *x, struct inbound *h, const struct entry *e, const struct asked *asked,
+                       uint64_t line, bool executed)
+{
+    pipeline_order_note(&h->pipeline_order, line, executed);
+    for (unsigned i = 0; !executed && is_of_round(&asked->header) && i < asked->parts; i++)
+        round_order_leave_out(&h->round_order, x, &e[i]);
+}
+
 /* Executes a REQUEST or TRANSACTION, unless it would overtake an earlier one of its client for the same key.
  * Returns what answer() does. */
 static bool answer_in_order(struct worker *w, struct inbound *h, struct entry *e, struct asked *asked)
@@ -510,10 +525,11 @@ static bool answer_in_order(struct worker *w, struct inbound *h, struct entry *e
     struct exec *x = &w->exec;
     struct session *s = x->session;
     uint64_t line = inbound_line(x, asked, e);
-    size_t mark = out_mark(x->out);
+    size_t mark = out_mark(x->out), pinned = x->out->pinned_bytes;
     bool alive = true, executed = false;
 
-    if ((asked->header.marks & PEER_FOLLOWS) && !pipeline_order_may_run(&h->pipeline_order, line)) {
+    if (((asked->header.marks & PEER_FOLLOWS) && !pipeline_order_may_run(&h->pipeline_order, line)) ||
+        ((asked->header.marks & PEER_IN_ROUND) && !round_order_admits(&h->round_order, x, e))) {
         inbound_put_status(x->out, w, &asked->header, PEER_ALONE);
     } else if (inbound_has_line(x, h, asked, e)) {
         s->parked = PARK_WAITING;
@@ -522,7 +538,9 @@ static bool answer_in_order(struct worker *w, struct inbound *h, struct entry *e
         alive = answer(w, h, e, asked);
         executed = is_executed(x, e, asked, mark);
     }
-    pipeline_order_note(&h->pipeline_order, line, executed);
+    if (executed && is_of_round(&asked->header))
+        h->round_order.bytes += x->out->len - mark + x->out->pinned_bytes - pinned;
+    note_order(x, h, e, asked, line, executed);
     return alive;
 }
 
@@ -558,9 +576,11 @@ static unsigned execute(struct worker *w, struct inbound *h, struct dispatch_inp
         assume(s, &asked->header);
         declare(x, e);
         i += asked->parts;
+        if (is_of_round(&asked->header) && !(asked->header.marks & PEER_IN_ROUND))
+            round_order_begin(&h->round_order);
         if (inbound_is_late(w, &asked->header)) {
             inbound_put_status(x->out, w, &asked->header, PEER_LATE);
-            pipeline_order_note(&h->pipeline_order, inbound_line(x, asked, e), false);
+            note_order(x, h, e, asked, inbound_line(x, asked, e), false);
             continue;
         }
         assume_user(w, h, s, &asked->header, &e->request);

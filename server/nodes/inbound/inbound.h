@@ -22,7 +22,7 @@
  * 4. If this node does not serve the key of a frame, the frame is forwarded (ask/forward.h) or answered
  *    with NOT_MINE. It is never executed here.
  * 5. The requests of a client for one key are executed in their order, also if some of them are refused and
- *    sent again (pipeline_order.h). */
+ *    sent again (round_order.h). */
 #ifndef CORRAL_INBOUND_H
 #define CORRAL_INBOUND_H
 

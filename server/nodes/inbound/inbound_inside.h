@@ -4,6 +4,7 @@
 
 #include "server/base/table.h"
 #include "server/nodes/inbound/pipeline_order.h"
+#include "server/nodes/inbound/round_order.h"
 #include "server/nodes/inbound/inbound.h"
 #include "server/net/conn.h"
 #include "server/nodes/remote/link/handshake.h"
@@ -25,6 +26,7 @@ struct inbound {
     uint32_t waiting_len;
     struct remote_request *lines;
     struct pipeline_order pipeline_order;
+    struct round_order round_order;
     size_t reply_most;        /* maximum size of one reply */
     struct user *script_user; /* for frames.c: the user of the last script that has limited rights */
 };
@@ -100,7 +102,7 @@ bool inbound_answer_node(struct worker *w, const struct inbound *h, const struct
 
 /* Executes the requests of a bundle in x->session, and writes their answer. `first` is the index of the first
  * one in the batch. */
-void inbound_run_bundle(struct worker *w, const struct inbound *h, unsigned first);
+void inbound_run_bundle(struct worker *w, struct inbound *h, unsigned first);
 
 /* Handles one frame of the handshake. Returns false if the link should be closed. */
 bool inbound_greet(struct worker *w, struct inbound *h, const struct peer_header *header, struct slice body);

@@ -31,10 +31,11 @@ static void check_queue(const struct queue *q, const struct session *s)
     CHECK(q->at < q->len && q->len <= q->cap);
     for (const struct forward *f = &q->of[q->at]; f < &q->of[q->len]; f++) {
         check_ask(f->ask, s);
-        CHECK(f->begins >= position && f->ends > f->begins);
-        CHECK(f->ask->users == users_of(q, f->ask));
+        CHECK(f->begins >= position || (f->kind == FORWARD_PART && f->ends == position));
+        CHECK(f->ends > f->begins && f->begins >= s->position);
+        CHECK((f->nth != 1 && f != &q->of[q->at]) || f->ask->users == users_of(q, f->ask));
         CHECK(f->nth != 0 || f->ask->users == 1);
-        CHECK(f + f->next_of_key < &q->of[q->len]);
+        CHECK(f->steps_at <= f->steps_end && f->steps_end <= q->steps_len);
         position = f->ends;
     }
 }
@@ -59,7 +60,7 @@ static bool will_be_woken(const struct conn *c)
     const struct session *s = &c->session;
 
     return c->woken || c->timer.place != 0 || (s->gather != NULL && s->gather->under_way > 0) ||
-           (s->queue != NULL && queue_first(s)->ask->state == ASK_SENT);
+           (s->queue != NULL && queue_awaited(s->queue)->ask->state == ASK_SENT);
 }
 
 void waits_check(const struct conn *c)

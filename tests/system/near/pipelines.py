@@ -27,20 +27,23 @@ def near_hits():
     return int(reply().split(b"cluster_near_hits:")[1].split()[0])
 
 
-values, written, rounds = {}, 0, 0
-while near_hits() < NEAR_HITS and rounds < ROUNDS_MOST:
+values, written, rounds, hits = {}, 0, 0, 0
+while hits < NEAR_HITS and rounds < ROUNDS_MOST:
     rounds += 1
     asked = []
+    writes = WRITES if rounds % 4 == 0 else 0  # the pipelines in between make the copies
     for _ in range(LENGTH):
         key = b"near:%d:%d" % (rounds // 8, dice.randrange(KEYS))  # a key that keeps changing soon gets no copies
-        if key not in values or dice.random() < WRITES:
+        if key not in values or dice.random() < writes:
             written += 1
             values[key] = b"%d" % written
             asked.append((request(b"SET", key, values[key]), b"+OK"))
         else:
             asked.append((request(b"GET", key), values[key]))
+    before = near_hits()
     client.sendall(b"".join(words for words, _ in asked))
     for place, (words, expected) in enumerate(asked):
         heard = reply()
         if heard != expected and heard != b"$-1":  # a cache may lose a key
             sys.exit("%d of %d, %r: %r instead of %r" % (place, LENGTH, words, heard, expected))
+    hits += near_hits() - before if writes else 0

@@ -75,6 +75,11 @@ static bool keep(struct ask *a, const struct call_answer *answer)
     return true;
 }
 
+bool ask_share_answer(struct ask *a, const struct ask *other, struct slice reply)
+{
+    return keep(a, &(struct call_answer){.bytes = reply, .blob = other->blob});
+}
+
 void ask_again(struct ask *a)
 {
     CHECK(a->call == NULL);

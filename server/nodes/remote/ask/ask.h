@@ -14,7 +14,7 @@ enum ask_state {
     ASK_OPEN, /* not sent yet, or the call has ended without a reply: `end` says why */
     ASK_SENT,
     ASK_ANSWERED,
-    ASK_GONE /* the node has left the cluster, and is not asked any more */
+    ASK_GONE /* not asked any more, for example because the node has left the cluster */
 };
 
 enum { ASK_LARGE_BYTES = 16 * 1024 /* from this size on, a reply is not copied */ };
@@ -30,8 +30,8 @@ struct ask {
     struct slice reply;
     struct slice left; /* the part of the reply that the owner has not used yet */
     struct blob *blob;
-    uint8_t users;    /* how many requests need this ask */
-    uint8_t parts;    /* how many replies were cut off `left`, if the question is a bundle */
+    uint16_t users;   /* how many requests need this ask */
+    uint16_t parts;   /* how many replies were cut off `left`, if the question is a bundle */
     uint16_t node;    /* to which it was last sent: an index in the routes with this `version` */
     uint16_t tries;   /* how often it has failed */
     bool repeats;     /* it may be executed twice */
@@ -47,8 +47,8 @@ struct ask {
     instant last;      /* the latest deadline if the other node is busy; ms 0: it was not found busy */
     instant look;      /* when to send it again if the routes stay the same */
     uint64_t tickets;  /* for the part of a multi-get, see near_find_part() */
-    struct node_id to; /* only set by gather.c */
-    uint32_t link;     /* only set by gather.c: links_serial() when it was last sent */
+    struct node_id to; /* only set in a gather or a round */
+    uint32_t link;     /* likewise: links_serial() when it was last sent */
     uint8_t room[128];
 };
 
@@ -74,6 +74,8 @@ static inline instant ask_wait_began(const struct options *o, instant deadline)
 
 /* Answers the ask with a copy of these bytes. Returns false if memory is short. */
 bool ask_answer(struct ask *ask, struct slice reply);
+/* The same for a part of another ask's reply. A large one is not copied. */
+bool ask_share_answer(struct ask *ask, const struct ask *other, struct slice reply);
 /* Drops the reply because it cannot be used. The ask is open again. */
 void ask_again(struct ask *ask);
 

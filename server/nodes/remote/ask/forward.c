@@ -276,20 +276,6 @@ enum forward_verdict forward_void(struct exec *x, struct entry *e)
 
 /* ---- when it is a request's turn ---- */
 
-/* Returns true if a later request of the round may have changed the key. A read that is sent again would see
- * this change, and a write would undo it. But if both are writes whose replies were lost, they can be sent
- * again in their order. */
-static bool is_overtaken(const struct forward *f)
-{
-    for (const struct forward *later = f; later->next_of_key != 0;) {
-        later += later->next_of_key;
-        if (later->writes &&
-            (later->ask->state != ASK_OPEN || (later->ask->lost && !(f->writes && later->ask->repeats))))
-            return true;
-    }
-    return false;
-}
-
 /* Returns true if the request has no reply, and may be sent again. What this node has executed before its
  * turn is not, because a later request of the client may have changed the key. */
 static bool is_open(const struct exec *x, const struct forward *f, const struct entry *e)
@@ -297,8 +283,8 @@ static bool is_open(const struct exec *x, const struct forward *f, const struct 
     const struct ask *a = f->ask;
 
     return a->state == ASK_OPEN && f->nth == 0 && a->end != CALL_TOO_LONG && a->end != CALL_BUSY &&
-           (a->end != CALL_LOST ||
-            (a->node != ROUTE_HERE && forward_repeats(x, flags_of(e)) && !is_overtaken(f)));
+           (a->end != CALL_LOST || (a->node != ROUTE_HERE && forward_repeats(x, flags_of(e)) &&
+                                    !queue_is_overtaken(x->session->queue)));
 }
 
 enum elsewhere forward_progress(struct exec *x, const struct entry *e)

@@ -52,11 +52,10 @@ static bool is_late(struct exec *x, const struct entry *e, bool waited)
     return keys.all_are_cached && (waited || keys.some_are_here);
 }
 
-static bool look_for_client(struct exec *x, const struct entry *e, const struct forward *f)
+void late_delete_begin(struct exec *x, const struct entry *e, const struct forward *f)
 {
     struct current_delete *d = &x->session->deleting;
     uint64_t ends = queue_place(x->session, e->end);
-    int64_t max_wait_ms = option_live(x->options, cluster_forward_timeout) - 2 * LATE_DELETE_MS;
 
     /* The guard begins only now, because the client's earlier requests may have created the key. x->now may
      * be older than the request. */
@@ -64,6 +63,14 @@ static bool look_for_client(struct exec *x, const struct entry *e, const struct 
         *d = (struct current_delete){.ends = ends,
                                      .arrived = f != NULL ? f->ask->began : x->steady,
                                      .guard.locks_after = clock_items()};
+}
+
+static bool look_for_client(struct exec *x, const struct entry *e, const struct forward *f)
+{
+    struct current_delete *d = &x->session->deleting;
+    int64_t max_wait_ms = option_live(x->options, cluster_forward_timeout) - 2 * LATE_DELETE_MS;
+
+    late_delete_begin(x, e, f);
     if (!is_late(x, e, has_waited(x, f)))
         return false;
     d->guard.goes_last =

@@ -19,6 +19,15 @@ enum {
 
 /* ---- adding ---- */
 
+static bool is_of_first(const struct queue *q, const struct ask *a)
+{
+    for (unsigned i = q->at; i < q->len && q->of[i].ends == q->of[q->at].ends; i++) {
+        if (q->of[i].ask == a)
+            return true;
+    }
+    return false;
+}
+
 /* Continues the client if it can get a reply now, or has to do something. */
 static void on_changed(struct ask *a)
 {
@@ -28,7 +37,7 @@ static void on_changed(struct ask *a)
 
     if (s->parked != PARK_CALL)
         return;
-    if (q->holds ? a->state == ASK_ANSWERED && --q->sent > 0 : a != q->of[q->at].ask)
+    if (q->holds ? a->state == ASK_ANSWERED && --q->sent > 0 : !is_of_first(q, a))
         return;
     /* If a client's request waits there, the worker has to notice from now on when the client disconnects. */
     if (a->state != ASK_SENT || c->inbound == NULL || queue_is_in_a_hurry(c->worker, s, q->of[q->at].row))
@@ -49,19 +58,33 @@ static size_t size_for(unsigned cap)
     return sizeof(struct queue) + cap * sizeof(struct forward);
 }
 
-bool queue_begin(struct exec *x, unsigned cap)
+bool queue_grow(struct exec *x, unsigned cap)
 {
     struct session *s = x->session;
+    size_t before = s->queue != NULL ? size_for(s->queue->cap) : 0;
+    struct queue *q;
 
-    CHECK(s->queue == NULL && cap > 0 && cap <= BATCH);
-    if ((s->queue = malloc(size_for(cap))) == NULL)
+    CHECK(size_for(cap) > before && cap < STEP_NO_PLACE);
+    if ((q = realloc(s->queue, size_for(cap))) == NULL)
         return false;
-    *s->queue = (struct queue){.cap = cap};
+    if (before == 0)
+        *q = (struct queue){0};
+    q->cap = cap;
+    s->queue = q;
     s->holding |= HOLDS_FORWARDS;
-    s->asks_bytes += size_for(cap);
+    s->asks_bytes += size_for(cap) - before;
     if (s->outcome == PARK_FRESH)
         s->parked_first = x->steady;
     return true;
+}
+
+void queue_keep_steps(struct session *s, struct step *steps, unsigned len, unsigned cap)
+{
+    CHECK(s->queue->steps == NULL);
+    s->queue->steps = steps;
+    s->queue->steps_len = len;
+    s->queue->steps_cap = cap;
+    s->asks_bytes += cap * sizeof *steps;
 }
 
 struct forward *queue_add_first(struct exec *x, const struct entry *e)
@@ -77,7 +100,7 @@ struct forward *queue_add_first(struct exec *x, const struct entry *e)
         CHECK(s->queue->at > 0);
         return queue_set(s, &s->queue->of[--s->queue->at], e, a);
     }
-    if (queue_begin(x, 1))
+    if (queue_grow(x, 1))
         return queue_set(s, &s->queue->of[s->queue->len++], e, a);
     ask_release(a);
     return NULL;
@@ -91,23 +114,34 @@ static void end_round(struct session *s)
 
     if (q->front != NULL)
         ask_release(q->front);
-    s->asks_bytes -= size_for(q->cap);
+    s->asks_bytes -= size_for(q->cap) + q->steps_cap * sizeof *q->steps;
     s->holding &= ~(unsigned)HOLDS_FORWARDS;
     s->queue = NULL;
+    free(q->steps);
     free(q);
+}
+
+static void end_miss(struct session *s, const struct forward_notes *notes)
+{
+    struct slice reply;
+
+    if (queue_reply(s, &reply) != CALL_ANSWERED)
+        reply = (struct slice){0};
+    remote_miss_end(conn_of(s)->worker, s, &notes->miss, notes->reads, reply);
 }
 
 void queue_pop(struct session *s)
 {
     struct queue *q = s->queue;
-    const struct forward *f = &q->of[q->at++];
+    const struct forward *f = &q->of[q->at];
 
-    CHECK(q->at <= q->len);
+    CHECK(q->at < q->len);
     if (f->notes != NULL) {
         if (f->notes->has_miss)
-            remote_miss_end(conn_of(s)->worker, s, &f->notes->miss, f->notes->reads, f->ask->reply);
+            end_miss(s, f->notes);
         free(f->notes);
     }
+    q->at++;
     ask_release(f->ask);
     if (q->at == q->len)
         end_round(s);
@@ -136,7 +170,7 @@ static struct forward *advance(struct session *s, uint64_t ends)
 
 void queue_refuse(struct session *s, uint64_t ends)
 {
-    if (advance(s, ends) != NULL)
+    while (advance(s, ends) != NULL)
         give_up_first(s);
 }
 
@@ -182,20 +216,56 @@ static inline enum call_end reply_to(const struct forward *f, struct slice *repl
     return part.data[0] == PEER_OK ? CALL_ANSWERED : call_end_of(part.data[0]);
 }
 
-bool queue_has_reply(const struct forward *f)
+/* An ask is open after CALL_ANSWERED if it needs the text of its script. */
+static enum call_end end_without_answer(const struct ask *a)
+{
+    return a->end != CALL_ANSWERED ? a->end : CALL_NOT_MINE;
+}
+
+enum call_end queue_reply(const struct session *s, struct slice *reply)
+{
+    const struct forward *f = queue_first(s);
+
+    return f->ask->state == ASK_ANSWERED ? reply_to(f, reply) : end_without_answer(f->ask);
+}
+
+enum call_end queue_end_of(const struct forward *f)
 {
     const struct ask *a = f->ask;
     struct slice left = a->left, part = {0};
 
     if (a->state != ASK_ANSWERED)
-        return false;
+        return end_without_answer(a);
     if (f->nth == 0)
-        return reply_to(f, &part) == CALL_ANSWERED;
-    for (unsigned nth = a->parts; nth < f->nth; nth++) {
+        return reply_to(f, &part);
+    for (unsigned nth = a->parts; nth < f->nth && a->node != ROUTE_HERE; nth++) {
         if (!peer_next_part(&left, &part) || part.len == 0)
-            return false;
+            return CALL_LOST;
     }
-    return part.len == 0 || part.data[0] == PEER_OK;
+    return part.len == 0 ? CALL_ANSWERED : call_end_of(part.data[0]);
+}
+
+static bool overtakes(const struct forward *later, const struct forward *f)
+{
+    return later->writes &&
+           (later->ask->state != ASK_OPEN || (later->ask->lost && !(f->writes && later->ask->repeats)));
+}
+
+bool queue_is_overtaken(const struct queue *q)
+{
+    const struct forward *f = &q->of[q->at];
+
+    for (unsigned i = f->steps_end; f->steps_end > 0 && i < q->steps_len; i++) {
+        const struct step *later = &q->steps[i];
+
+        if (later->place == STEP_NO_PLACE || !overtakes(&q->of[later->place], f))
+            continue;
+        for (unsigned k = f->steps_at; k < f->steps_end; k++) {
+            if (q->steps[k].hash == later->hash && q->steps[k].place == q->at)
+                return true;
+        }
+    }
+    return false;
 }
 
 /* The request has ended without a reply. From now on, it has an ask of its own, unless memory is short. */
@@ -243,7 +313,7 @@ static inline bool give(struct exec *x, const struct forward *f)
 {
     struct slice reply;
 
-    if (f->ask->state != ASK_ANSWERED || reply_to(f, &reply) != CALL_ANSWERED)
+    if (f->kind != FORWARD_REQUEST || f->ask->state != ASK_ANSWERED || reply_to(f, &reply) != CALL_ANSWERED)
         return false;
     /* If this node has written the reply, the request was counted then. */
     if (x->session->dialect == DIALECT_RESP && f->of_one_key && f->ask->node != ROUTE_HERE)
@@ -265,10 +335,14 @@ bool queue_give(struct exec *x)
 void queue_wait(struct exec *x)
 {
     struct session *s = x->session;
-    const struct forward *f = queue_first(s);
+    const struct forward *f = queue_awaited(s->queue);
     const struct ask *a = f->ask;
-    bool openly = a->waits_there && !a->call->hurried;
+    bool openly;
 
+    /* The client's other requests must not wait while another client loads a key without a rule. */
+    if (f->kind == FORWARD_PART && a->waits_there && a->call->yields)
+        call_hurry(a->call);
+    openly = a->waits_there && !a->call->hurried;
     s->parked = PARK_CALL;
     s->yields = openly && a->call->yields;
     s->insists = f->notes != NULL && f->notes->has_miss && !remote_miss_may_block_itself(&f->notes->miss);
@@ -280,7 +354,7 @@ void queue_wait(struct exec *x)
 
 bool queue_waits_long(const struct session *s)
 {
-    return s->queue != NULL && queue_first(s)->ask->waits_there;
+    return s->queue != NULL && queue_awaited(s->queue)->ask->waits_there;
 }
 
 /* Returns true if the request that begins at this byte of the input only has to wait for its reply. */
@@ -288,7 +362,8 @@ static bool is_under_way(const struct exec *x, size_t at)
 {
     const struct forward *f = queue_first(x->session);
 
-    return f != NULL && f->begins == queue_place(x->session, at) && f->ask->state == ASK_SENT &&
+    return f != NULL && f->begins == queue_place(x->session, at) &&
+           queue_awaited(x->session->queue)->ask->state == ASK_SENT &&
            !queue_is_in_a_hurry(x->worker, x->session, f->row);
 }
 
@@ -296,8 +371,8 @@ bool queue_waits(struct exec *x, const struct entry *e)
 {
     const struct session *s = x->session;
 
-    if (!is_under_way(x, e->begin) || s->outcome != PARK_FRESH || s->holding != HOLDS_FORWARDS ||
-        !queue_is_plain(x, SERVER_MONITORED))
+    if (!is_under_way(x, e->begin) || s->outcome != PARK_FRESH ||
+        (s->holding & HOLDS_OF_REQUEST) != HOLDS_FORWARDS || !queue_is_plain(x, SERVER_MONITORED))
         return false;
     queue_wait(x);
     return true;
@@ -309,7 +384,7 @@ void queue_hold(struct exec *x, bool with_output)
     struct queue *q = s->queue;
     struct out *out = x->out;
 
-    if (q == NULL || q->at > 0 || q->of[0].ask->state != ASK_SENT || q->of[0].ask->tries > 0 ||
+    if (q == NULL || q->at > 0 || queue_awaited(q)->ask->state != ASK_SENT || q->of[0].ask->tries > 0 ||
         !queue_is_plain(x, SERVER_MONITORED))
         return;
     q->sent = 0;

@@ -14,12 +14,18 @@
 #include "server/nodes/remote/ask/put_back.h"
 #include "server/nodes/remote/ask/remote_misses.h"
 
-/* What a few requests need when they end. In a bundle, only `near` may be set. */
+/* What a few requests need when they end. */
 struct forward_notes {
     enum put_back puts_back; /* where to put an element back if the client disconnects */
     struct near_read near;   /* if it has a ticket, the reply may also answer other clients */
     bool reads, has_miss;    /* has_miss: `miss` is set */
     struct remote_miss miss;
+};
+
+enum __attribute__((packed)) forward_kind {
+    FORWARD_REQUEST,
+    FORWARD_PART,       /* the keys of a request that one node has. Its other parts are next to it */
+    FORWARD_TRANSACTION /* all requests from MULTI to EXEC */
 };
 
 /* A request in the queue: its place in the client's input, and its ask, which a bundle shares. */
@@ -28,14 +34,27 @@ struct forward {
     const struct command *row;
     struct ask *ask;
     struct forward_notes *notes; /* usually NULL */
-    uint8_t nth;                 /* its number in a bundle, counted from 1; 0: the ask is its own */
+    uint16_t nth;                /* its number in a bundle, counted from 1; 0: the ask is its own */
     bool of_one_key;             /* see struct plan */
-    /* Only set in a round: how many places later the next request for the same key is, or 0; and whether this
-     * one may change the key. */
-    uint8_t next_of_key;
+    enum forward_kind kind;
+    /* Only set in a round: the steps of the whole request, and whether it may change their keys. */
+    uint16_t steps_at, steps_end;
     bool writes;
     /* It was not sent, and only has its place reserved (rule 4 of request/round.h). Its ask is never used. */
     bool is_deferred;
+};
+
+enum { STEP_NO_PLACE = UINT16_MAX };
+
+/* One key of a request in a round. */
+struct step {
+    uint64_t hash;
+    uint16_t node;          /* that served the key when the round began */
+    uint16_t place;         /* in the queue; STEP_NO_PLACE: the key is left for the request's turn */
+    uint16_t chain;         /* 1 + the previous step in the same bucket of the round's hash table, or 0 */
+    bool is_open_write : 1; /* it is a write that pushes wait for, and may not have been executed yet */
+    bool limits_key : 1;    /* it is a trim, or changes a TTL */
+    bool is_pushed_to : 1;  /* its key is that of a push */
 };
 
 struct queue {
@@ -43,6 +62,9 @@ struct queue {
     unsigned sent;         /* how many asks have no answer yet, while `holds` is set */
     bool holds;            /* see queue_hold() */
     struct ask *front;     /* the replies to earlier requests that queue_hold() keeps, or NULL */
+    struct step *steps;    /* in the order of the requests; owned */
+    unsigned steps_len, steps_cap;
+    uint64_t resumed_at; /* the end of the last request at whose turn others were sent again */
     struct forward of[];
 };
 
@@ -56,6 +78,19 @@ static inline uint64_t queue_place(const struct session *s, size_t at)
 static inline struct forward *queue_first(const struct session *s)
 {
     return s->queue != NULL ? &s->queue->of[s->queue->at] : NULL;
+}
+
+/* Returns the first request of the queue. If it has parts, returns the first one that is under way, if any.
+ */
+static inline const struct forward *queue_awaited(const struct queue *q)
+{
+    const struct forward *first = &q->of[q->at];
+
+    for (const struct forward *f = first; f < &q->of[q->len] && f->ends == first->ends; f++) {
+        if (f->ask->state == ASK_SENT)
+            return f;
+    }
+    return first;
 }
 
 /* Like queue_is_plain(), for a caller that checks the rights of the user itself. */
@@ -87,8 +122,10 @@ static inline bool queue_is_in_a_hurry(const struct worker *w, const struct sess
 
 /* Returns an open ask for the queue, or NULL if memory is short. */
 struct ask *queue_ask(const struct exec *x);
-/* Begins a round of up to `cap` requests. Returns false if memory is short. */
-bool queue_begin(struct exec *x, unsigned cap);
+/* Begins a queue or enlarges it, which moves its places. Returns false if memory is short. */
+bool queue_grow(struct exec *x, unsigned cap);
+/* Takes over the steps of the round, which has filled the queue. */
+void queue_keep_steps(struct session *s, struct step *steps, unsigned len, unsigned cap);
 /* Fills in the place `f` for a request. It takes over one user of the ask. */
 static inline struct forward *queue_set(const struct session *s, struct forward *f, const struct entry *e,
                                         struct ask *ask)
@@ -108,8 +145,14 @@ struct forward *queue_add_first(struct exec *x, const struct entry *e);
 /* Returns the place of the client's next request, or NULL if it is not in the queue. If the request was in
  * a bundle and got no reply, it gets an ask of its own. If it was deferred, it leaves the queue. */
 struct forward *queue_find(struct exec *x, const struct entry *e);
-/* Returns true if the reply to this request has arrived. It need not be the first one. */
-bool queue_has_reply(const struct forward *f);
+/* Returns how a request that is not under way has ended. It need not be the first one. */
+enum call_end queue_end_of(const struct forward *f);
+/* The same for the first request. With CALL_ANSWERED, also returns the reply. */
+enum call_end queue_reply(const struct session *s, struct slice *reply);
+/* Returns true if a later request of the round may have changed a key of the first one. A read that is sent
+ * again would see this change, and a write would undo it. But if both are writes whose replies were lost,
+ * they can be sent again in their order. */
+bool queue_is_overtaken(const struct queue *q);
 /* If the reply to the first request has arrived, appends it to the output, removes the request, and returns
  * true. */
 bool queue_give(struct exec *x);

@@ -219,6 +219,43 @@ static void on_changed(struct ask *p)
         conn_wake_later(c, PARK_WOKEN);
 }
 
+/* The request has waited for this ask in vain, which counts towards its time. */
+static void adopt_failure(struct gather *g, const struct ask *sent)
+{
+    g->failures++;
+    if (is_before(sent->deadline, g->outage_deadline))
+        g->outage_deadline = sent->deadline;
+    if (!g->is_hasty)
+        g->deadline = g->outage_deadline;
+}
+
+uint16_t gather_adopt(struct exec *x, struct gather *g, const struct ask *sent, enum call_end end,
+                      struct slice reply, bool repeats)
+{
+    struct ask *p = gather_part(x, g, 0);
+
+    if (p == NULL || (end == CALL_ANSWERED && !ask_share_answer(p, sent, reply))) {
+        g->over = true;
+        return FROM_OPEN;
+    }
+    p->link = 0;
+    if (sent->node != ROUTE_HERE) { /* otherwise near copies have answered */
+        p->to = sent->to;
+        p->link = sent->link;
+    }
+    p->node = sent->node;
+    p->version = sent->version;
+    p->cut_off = sent->cut_off;
+    p->end = end;
+    p->lost = ask_is_lost(p);
+    check_length(g, p);
+    if (p->lost)
+        adopt_failure(g, sent);
+    if (p->lost && !g->once && (!repeats || end == CALL_BUSY))
+        p->state = ASK_GONE;
+    return (uint16_t)(g->parts_len - 1);
+}
+
 void gather_again(struct ask *p)
 {
     p->session->gather->bytes -= p->reply.len;

@@ -99,6 +99,11 @@ struct ask *gather_part(struct exec *x, struct gather *g, uint16_t to);
 /* Adds a part with a reply that has arrived in another way. Returns false if memory is short; the client's
  * connection is then closed. */
 bool gather_add_reply(struct exec *x, struct gather *g, struct slice reply);
+/* Adds a part that a round has sent with this ask, and that has ended in this way (request/round.h). If it
+ * was lost, it is only asked again with `repeats`. Returns its index, or FROM_OPEN if memory is short; the
+ * client's connection is then closed. */
+uint16_t gather_adopt(struct exec *x, struct gather *g, const struct ask *sent, enum call_end end,
+                      struct slice reply, bool repeats);
 /* Returns where the reply for a key of this holder comes from: FROM_HERE, or the index of a part. Only parts
  * from index `round` on count; if there is none, a new one is added. Returns FROM_OPEN if no node serves the
  * key now, or if no part can be added. */

@@ -437,6 +437,24 @@ static bool must_not_repeat(const struct exec *x, const struct command *command,
     return does_harm;
 }
 
+struct gather *several_nodes_new(struct exec *x, const struct command *command, const struct request *rq)
+{
+    struct key_words keys = command_keys(command, rq);
+    struct gather *g = gather_new(x, keys_count(keys), rq->argc);
+
+    if (g == NULL)
+        return NULL;
+    g->plain = command->flags & CMD_ASKS_LATE;
+    g->stores = command->asks == ASK_HOLDERS_OK;
+    g->first_key = keys.first;
+    g->step = keys.step;
+    g->is_hasty = is_hasty(x, command, rq);
+    g->writes = command_flags(command, rq) & CMD_WRITE;
+    g->once = must_not_repeat(x, command, rq);
+    counter_add(x->counters, gather_requests, 1);
+    return g;
+}
+
 bool several_nodes_ready(struct exec *x, const struct command *command, struct request **rq)
 {
     bool shows = command->asks == ASK_HOLDERS_LIST || command->asks == ASK_HOLDERS_HITS;
@@ -444,18 +462,8 @@ bool several_nodes_ready(struct exec *x, const struct command *command, struct r
     struct gather *g = gather_of(x);
     bool open;
 
-    if (g == NULL) {
-        if ((g = gather_new(x, keys_count(keys), (*rq)->argc)) == NULL)
-            return false;
-        g->plain = command->flags & CMD_ASKS_LATE;
-        g->stores = command->asks == ASK_HOLDERS_OK;
-        g->first_key = keys.first;
-        g->step = keys.step;
-        g->is_hasty = is_hasty(x, command, *rq);
-        g->writes = command_flags(command, *rq) & CMD_WRITE;
-        g->once = must_not_repeat(x, command, *rq);
-        counter_add(x->counters, gather_requests, 1);
-    }
+    if (g == NULL && (g = several_nodes_new(x, command, *rq)) == NULL)
+        return false;
     open = ask(x, g, command, *rq);
     g->is_cut_off = open && is_cut_off(x, command, *rq);
     if (gather_waits(x, g, open && !g->is_cut_off) || gather_is_too_long(x, g))

@@ -28,6 +28,10 @@ bool several_nodes_knows(const struct command *command);
 bool several_nodes_ready(struct exec *x, const struct command *command, struct request **rq);
 void several_nodes_end(struct exec *x, const struct command *command);
 
+/* Begins the gather of such a request, for a caller that has sent its parts before. Returns NULL if memory
+ * is short. */
+struct gather *several_nodes_new(struct exec *x, const struct command *command, const struct request *rq);
+
 /* ---- for handlers, while x->gathered is set ---- */
 
 /* Returns for how many keys other nodes have replied. Call it before any reply is appended. */

@@ -786,21 +786,6 @@ struct call *call_begin(struct worker *w, uint16_t to, const struct request *rq,
     return c;
 }
 
-struct call *call_bundle(struct worker *w, uint16_t to, const struct request *const *requests, unsigned n,
-                         const struct call_options *o)
-{
-    uint8_t *at;
-    struct call *c;
-    size_t size = 0;
-
-    for (unsigned i = 0; i < n; i++)
-        size += PEER_LENGTH + peer_request_size(requests[i]);
-    c = call_room(w, to, size, o, &at);
-    for (unsigned i = 0; i < n && at != NULL; i++)
-        at = peer_put_part(at, requests[i], o->asker);
-    return c;
-}
-
 struct call *call_message(struct worker *w, uint16_t to, struct slice bytes, const struct call_options *o)
 {
     uint8_t *body;

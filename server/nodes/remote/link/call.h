@@ -110,9 +110,6 @@ struct call_options {
  * copied. Returns NULL if memory is short. */
 struct call *call_begin(struct worker *w, uint16_t to, const struct request *rq,
                         const struct call_options *options);
-/* Like call_begin(), for several requests in one frame. The answer is that of a PEER_BUNDLE. */
-struct call *call_bundle(struct worker *w, uint16_t to, const struct request *const *requests, unsigned n,
-                         const struct call_options *options);
 /* Like call_begin(), if the caller writes the `size` bytes of the body. *body is set to the room for them, or
  * to NULL if there is nothing to write. */
 struct call *call_room(struct worker *w, uint16_t to, size_t size, const struct call_options *options,

@@ -1,0 +1,89 @@
+#include "server/nodes/inbound/round_order.h"
+
+#include "server/nodes/remote/ask/key_places.h"
+
+enum { WORDS_MOST = 128 /* a longer request in a transaction counts as one that uses all keys */ };
+
+/* What a request or a transaction does. */
+struct effects {
+    struct exec *x;
+    bool pushes, writes;
+    uint64_t keys[ROUND_FILTER_WORDS];
+};
+
+/* A round has only one database, so the name is enough. */
+static void add_key(void *arg, struct slice name)
+{
+    struct effects *effects = arg;
+    uint64_t hash = store_key_in(effects->x->store, 0, name).hash;
+
+    effects->keys[hash / 64 % ROUND_FILTER_WORDS] |= UINT64_C(1) << hash % 64;
+}
+
+static void add_request(struct effects *effects, const struct command *c, const struct request *rq)
+{
+    if (c == NULL || !command_arity_ok(c->arity, rq->argc))
+        return;
+    effects->pushes |= c->pushes;
+    effects->writes |= (c->flags & CMD_WRITE) && !c->pushes;
+    keys_each(effects->x, c, rq, add_key, effects);
+}
+
+static void add_transaction(struct effects *effects, struct slice body)
+{
+    struct slice words[WORDS_MOST], part;
+    struct request rq = {.argv = words, .argv_max = WORDS_MOST};
+    uint64_t asker;
+
+    while (peer_next_part(&body, &part)) {
+        if (peer_request_decode(part, &rq, &asker) != PARSE_DONE || rq.argc == 0) {
+            effects->pushes = effects->writes = true;
+            memset(effects->keys, 0xff, sizeof effects->keys);
+            return;
+        }
+        add_request(effects, command_find(rq.argv[0]), &rq);
+    }
+}
+
+static struct effects effects_of(struct exec *x, const struct entry *e)
+{
+    struct effects effects = {.x = x};
+
+    if (e->command != NULL && e->command->asks == ASK_BY_QUEUE)
+        add_transaction(&effects, e->request.data);
+    else
+        add_request(&effects, e->command, &e->request);
+    return effects;
+}
+
+void round_order_begin(struct round_order *order)
+{
+    if (order->has_gap)
+        *order = (struct round_order){0};
+    order->bytes = 0;
+}
+
+static bool would_overtake(const struct round_order *order, struct exec *x, const struct entry *e)
+{
+    struct effects effects = effects_of(x, e);
+    uint64_t shared = 0;
+
+    for (unsigned i = 0; i < ROUND_FILTER_WORDS; i++)
+        shared |= order->keys[i] & effects.keys[i];
+    return shared != 0 || (effects.pushes && order->has_write);
+}
+
+bool round_order_admits(const struct round_order *order, struct exec *x, const struct entry *e)
+{
+    return order->bytes <= ROUND_REPLY_BYTES && !(order->has_gap && would_overtake(order, x, e));
+}
+
+void round_order_leave_out(struct round_order *order, struct exec *x, const struct entry *e)
+{
+    struct effects effects = effects_of(x, e);
+
+    order->has_gap = true;
+    order->has_write |= effects.writes;
+    for (unsigned i = 0; i < ROUND_FILTER_WORDS; i++)
+        order->keys[i] |= effects.keys[i];
+}
