@@ -6,7 +6,6 @@
 #include "server/store/eviction/sampling.h"
 #include "server/store/memory/hazard.h"
 #include "server/store/packing/packing.h"
-#include "server/store/packing/packing.h"
 
 /* Writes a copy of `old` to `to` and the new bytes over it. If there is a gap between them, it is filled
  * with zeros. */

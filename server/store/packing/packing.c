@@ -52,6 +52,30 @@ void packing_note_edited(const struct store_edit *e)
         *edited_mark(e->shard, e->key.hash) = true;
 }
 
+/* A bitmap has no mark if it was stored as a whole, for example by BITOP or after a restart. But if it can be
+ * packed at all, many of its bytes have eight equal bits, and few are letters. */
+static bool resembles_bitmap(struct slice value)
+{
+    enum { PLACES = 32, BYTES = 32 };
+    unsigned uniform = 0, letters = 0;
+
+    for (size_t i = 0; i < PLACES * BYTES; i++) {
+        uint8_t byte = value.data[i / BYTES * (value.len / PLACES) + i % BYTES];
+
+        uniform += byte == 0 || byte == UINT8_MAX;
+        letters += byte >= 'a' && byte <= 'z';
+    }
+    return uniform > PLACES * BYTES / 16 && uniform > 2 * letters;
+}
+
+/* Notes that a value stays plain without a try. One failure tells the trainer that its dictionary may be in
+ * vain. More would keep other values of the kind plain. */
+static void note_skipped(struct shard *s, struct slice key, size_t len)
+{
+    if (*failures_of(s, key, len) == 0)
+        packing_note_tried(s, key, len, false);
+}
+
 /* ---- new values ---- */
 
 bool packing_allows_place(const struct store_edit *e, const struct found *f, size_t len)
@@ -127,6 +151,10 @@ static const struct dictionary *dictionary_to_try(struct shard *s, struct slice 
 
     if (!may_pack(state, value))
         return NULL;
+    if (value.len >= EDITED_LEAST && resembles_bitmap(value)) {
+        note_skipped(s, key, value.len);
+        return NULL;
+    }
     failures = failures_of(s, key, value.len);
     if (*failures >= GIVE_UP && *failures < TRY_AGAIN && ++*failures < TRY_AGAIN)
         return NULL;
@@ -139,8 +167,10 @@ const struct dictionary *packing_wanted(struct shard *s, const struct found *f)
 
     if (item_is_packed(&f->shape))
         return packing_is_current(s, key, value) ? NULL : packing_dictionary(s, key);
-    if (value.len >= EDITED_LEAST && *edited_mark(s, shard_hash_of(s, f->ref)))
+    if (value.len >= EDITED_LEAST && *edited_mark(s, shard_hash_of(s, f->ref))) {
+        note_skipped(s, key, value.len);
         return NULL;
+    }
     return dictionary_to_try(s, key, f->shape.meta & ITEM_META_STATE, value);
 }
 

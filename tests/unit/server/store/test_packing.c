@@ -630,7 +630,8 @@ static void a_useless_dictionary_is_not_made_again_at_once(void **state)
         put(r->store, r->local, name, (struct slice){value, sizeof value});
     learn(r);
     tend(r);
-    assert_false(store_train(r->store, false));
+    for (unsigned round = 0; round < 3; round++)
+        assert_false(store_train(r->store, false));
     assert_int_equal(stats_of(r).dictionary_bytes, 0);
     rig_free(r);
 }
@@ -651,6 +652,40 @@ static void a_long_value_that_is_changed_in_place_stays_plain(void **state)
     put(r->store, r->local, "bitmap", page_of(r, 200000));
     tend(r);
     assert_int_equal(stats_of(r).packed, 10001);
+    rig_free(r);
+}
+
+static void a_long_bitmap_stays_plain_if_it_is_stored_as_a_whole(void **state)
+{
+    static uint8_t bits[200000];
+    struct rig *r = packed_rig(64 * MIB, "adaptive");
+
+    (void)state;
+    for (unsigned i = 0; i < 20000; i++)
+        bits[roll(r, sizeof bits)] |= (uint8_t)(1 << roll(r, 8));
+    put(r->store, r->local, "bitmap", (struct slice){bits, sizeof bits});
+    tend(r);
+    assert_int_equal(stats_of(r).packed, 10000);
+    rig_free(r);
+}
+
+static void edited_values_do_not_keep_the_trainer_busy(void **state)
+{
+    struct rig *r = rig_new(64 * MIB, "lru", 15);
+    struct store_edit e;
+
+    (void)state;
+    for (char name[] = "a"; name[0] <= 'z'; name[0]++) {
+        struct key key = store_key(r->store, slice_of(name));
+
+        store_edit_begin(r->store, r->local, &key, r->now, &e);
+        assert_int_equal(store_edit_write(&e, 0, page_of(r, 200000)), STORE_OK);
+        store_edit_end(&e);
+    }
+    learn(r);
+    tend(r);
+    for (unsigned round = 0; round < 3; round++)
+        assert_false(store_train(r->store, false));
     rig_free(r);
 }
 
@@ -898,6 +933,8 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_full_store_keeps_long_pages_packed),
         cmocka_unit_test(a_useless_dictionary_is_not_made_again_at_once),
         cmocka_unit_test(a_long_value_that_is_changed_in_place_stays_plain),
+        cmocka_unit_test(a_long_bitmap_stays_plain_if_it_is_stored_as_a_whole),
+        cmocka_unit_test(edited_values_do_not_keep_the_trainer_busy),
         cmocka_unit_test(compressed_values_do_not_keep_others_plain),
         cmocka_unit_test(only_values_with_many_reads_are_thawed),
         cmocka_unit_test(old_dictionaries_are_freed),
