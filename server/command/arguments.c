@@ -76,13 +76,24 @@ bool key_is_spent(struct exec *x, const struct key *key)
     return spent;
 }
 
+/* Like store_peek(), but unpacks no string. */
+static enum peek_status peek_cheaply(struct exec *x, const struct key *key, bool used,
+                                     struct store_peek *found)
+{
+    enum peek_status status = store_look(x->store, x->local, key, x->now, used, found);
+
+    if (status != PEEK_MISS && found->value == NULL && state_is_collection(found->state))
+        return store_peek(x->store, x->local, key, x->now, false, found);
+    return status;
+}
+
 bool peek_at_key(struct exec *x, const struct key *key, bool used, struct store_peek *found)
 {
     enum peek_status status;
     bool timed = false;
 
     do {
-        status = store_peek(x->store, x->local, key, x->now, used, found);
+        status = peek_cheaply(x, key, used, found);
         if (status != PEEK_MISS)
             timed = peek_is_timed(found);
     } while (status == PEEK_HIT && !store_peek_ok(found));
