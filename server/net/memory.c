@@ -106,6 +106,26 @@ static uint64_t heap_of_store(const struct store_stats *stats)
     return stats->blob_bytes + stats->policy_bytes + blob_bytes_rounding();
 }
 
+/* /proc/self/statm stays open, because opening it takes longer than reading it. */
+static struct {
+    pthread_once_t once;
+    int fd;
+} statm = {PTHREAD_ONCE_INIT, -1};
+
+static void reopen_statm(void)
+{
+    if (statm.fd >= 0)
+        close(statm.fd);
+    statm.fd = open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
+}
+
+static void open_statm(void)
+{
+    reopen_statm();
+    if (statm.fd >= 0) /* after daemon(), the file would still describe the parent */
+        pthread_atfork(NULL, NULL, reopen_statm);
+}
+
 /* Gets the resident bytes, and the part of them that are pages of files, for example the program and its
  * libraries. Returns false if the kernel does not report them. */
 static bool look_at_process(uint64_t *resident, uint64_t *of_files)
@@ -114,13 +134,9 @@ static bool look_at_process(uint64_t *resident, uint64_t *of_files)
     unsigned long pages, shared;
     uint64_t page = (uint64_t)sysconf(_SC_PAGESIZE);
     ssize_t n;
-    int fd = open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
 
-    if (fd < 0)
-        return false;
-    n = read(fd, text, sizeof text - 1);
-    close(fd);
-    if (n <= 0)
+    pthread_once(&statm.once, open_statm);
+    if (statm.fd < 0 || (n = pread(statm.fd, text, sizeof text - 1, 0)) <= 0)
         return false;
     text[n] = '\0';
     if (sscanf(text, "%*u %lu %lu", &pages, &shared) != 2)
@@ -377,7 +393,7 @@ uint64_t server_used_memory(struct server *server)
 
     if (resident != 0)
         return resident;
-    /* /proc could not be read, for example because there is no free file descriptor */
+    /* /proc could not be read, for example because it is not mounted */
     store_stats(server->store, &stats);
     return server->base_bytes + atomic_load_explicit(&server->heap_bytes, memory_order_relaxed) +
            stats.memory_bytes;

@@ -430,6 +430,7 @@ PY
     seq 10 >"$BATS_TEST_TMPDIR/trace"
     "$CORRAL_BIN/corral-sim" "$BATS_TEST_TMPDIR/trace" --out "$BATS_TEST_TMPDIR/out" <&- >&- 2>&-
     is 0 info total_error_replies
+    [ "$(info used_memory_rss)" -gt 0 ] # the process that has started the node is gone
     is 1 grep -c . "$key"
     head -n 1 "$BATS_TEST_TMPDIR/out/report.csv" | grep -q policy
 }
