@@ -17,6 +17,7 @@
 #define CORRAL_MEMBER_H
 
 #include "cluster/members/message.h"
+#include "cluster/members/pings.h"
 
 struct membership;
 
@@ -147,10 +148,9 @@ void membership_set_weight(struct membership *, uint16_t weight);
 void membership_vouch(struct membership *, const struct node_id *, int64_t age_us);
 /* Reports that the data link was reset or refused. This counts as hard evidence by one observer. */
 void membership_link_refused(struct membership *, const struct node_id *);
-/* Pings a node whose data link is silent, to tell a busy node from a frozen one. Unlike a probe, this never
- * makes the node suspect. Call it again and again. Returns for how many microseconds the node has answered
- * none of these pings. */
-int64_t membership_ping(struct membership *, const struct node_id *);
+/* Pings a node whose data link is silent, to tell a busy node from a frozen one or a bad network. Unlike a
+ * probe, this never makes the node suspect. Call it again and again. */
+struct ping_report membership_ping(struct membership *, const struct node_id *);
 /* Removes a member that has failed or left. Returns false if there is none with this id. */
 bool membership_forget(struct membership *, const struct node_id *);
 

@@ -50,24 +50,25 @@ static void ping(struct membership *m, uint32_t member, const struct node_id *id
     send_one(m, &message, to_be_told(m, member), to);
 }
 
-int64_t membership_ping(struct membership *m, const struct node_id *id)
+struct ping_report membership_ping(struct membership *m, const struct node_id *id)
 {
     uint32_t member = m->started ? roster_find(m->roster, id) : NO_MEMBER;
     int64_t now = member_now(m);
     struct roster_member *r;
 
     if (member == NO_MEMBER || member == SELF)
-        return 0;
+        return (struct ping_report){0};
     r = roster_at(m->roster, member);
-    /* After a break, the last ping may just have been lost, or this node was frozen itself. */
-    if (r->unanswered_us == 0 || now - r->pinged_us > m->options.probe_period_us)
-        r->unanswered_us = now;
-    r->pinged_us = now;
-    ping(m, member, id, &r->record.address, ++m->seq);
-    return now - r->unanswered_us;
+    ping(m, member, id, &r->record.address, pings_next(&r->pings, now, m->options.probe_period_us));
+    return pings_report(&r->pings, now);
 }
 
 /* ---- starting a probe ----------------------------------------------------- */
+
+static uint32_t next_seq(struct membership *m)
+{
+    return ++m->seq & ~PINGS_BIT;
+}
 
 static uint32_t common_divisor(uint32_t a, uint32_t b)
 {
@@ -148,7 +149,8 @@ static void begin(struct membership *m, int64_t now)
     if (member == NO_MEMBER)
         return;
     target = roster_at(m->roster, member)->record;
-    *p = (struct probe){.active = true, .member = member, .id = target.id, .seq = ++m->seq, .sent_us = now};
+    *p =
+        (struct probe){.active = true, .member = member, .id = target.id, .seq = next_seq(m), .sent_us = now};
     p->answer_until_us = now + health_stretch(&m->health, answer_span(m));
     p->until_us = m->probe_us;
     m->counters.probes++;
@@ -360,7 +362,7 @@ void probe_acked(struct membership *m, const struct message_sender *from, const 
     uint32_t sender = roster_find(m->roster, &from->id);
 
     if (sender != NO_MEMBER)
-        roster_at(m->roster, sender)->unanswered_us = 0;
+        pings_answered(&roster_at(m->roster, sender)->pings, ack->seq, member_now(m));
     note_vitals(m, direct ? sender : NO_MEMBER, &ack->vitals);
     if (!is_current(m) || p->seq != ack->seq) {
         relay_answer(m, from, ack);
@@ -403,7 +405,7 @@ void probe_asked(struct membership *m, const struct message_sender *from, const 
     *r = (struct relay){.asker = from->address,
                         .target_address = asked->address,
                         .target = asked->target,
-                        .seq = ++m->seq,
+                        .seq = next_seq(m),
                         .asker_seq = asked->seq};
     r->nack_us = now + answer_span(m);
     r->until_us = now + 2 * m->options.probe_period_us;

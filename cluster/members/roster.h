@@ -10,6 +10,7 @@
 #define CORRAL_ROSTER_H
 
 #include "cluster/members/message.h"
+#include "cluster/members/pings.h"
 
 enum { NO_MEMBER = UINT32_MAX };
 
@@ -19,9 +20,7 @@ struct roster_member {
     struct voter_note note;
     int64_t changed_us; /* when this node last saw a change of the state */
     int64_t vouched_us; /* when this node last had a sign of life other than the answer to a probe */
-    /* For membership_ping(): when the first ping without an answer was sent (0: there is none), and the last.
-     */
-    int64_t unanswered_us, pinged_us;
+    struct pings pings;
     uint32_t live_at;   /* not used */
     uint32_t session;   /* the last exchange in which the other node already knew this record */
     uint32_t suspicion; /* index of its suspicion, if the member is suspect */

@@ -86,9 +86,9 @@ bool control_saw_refusal(struct control *control, const struct node_id *id, int6
 /* Returns true if the node is a member and is not suspect, so it answers probes. */
 bool control_is_alive(struct control *control, const struct node_id *id);
 /* Pings a node whose data link is silent. Its control thread answers even if its workers are busy. Call it
- * every CONTROL_PING_MS. Returns for how many milliseconds the earlier pings have had no answer. */
+ * every CONTROL_PING_MS. Returns what the earlier pings have shown. */
 enum { CONTROL_PING_MS = 25 };
-int64_t control_ping(struct control *control, const struct node_id *id);
+struct ping_report control_ping(struct control *control, const struct node_id *id);
 /* Reports that the workers have pulled all items of the granule from its source; see cluster.h. */
 void control_pulled(struct control *control, uint16_t granule);
 /* The same for the items of a replica. */

@@ -45,7 +45,8 @@ struct known_member {
     struct node_id id;
     uint8_t state; /* enum member_state */
     /* For control_ping(): when a worker last asked for a ping, and the result of the last one. */
-    int64_t ping_asked_ms, pinged_ms, unanswered_ms;
+    int64_t ping_asked_ms, pinged_ms;
+    struct ping_report pings;
 };
 
 struct control {

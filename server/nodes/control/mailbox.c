@@ -208,10 +208,11 @@ bool control_is_alive(struct control *c, const struct node_id *id)
 }
 
 /* All workers share the pings for a node. */
-int64_t control_ping(struct control *c, const struct node_id *id)
+struct ping_report control_ping(struct control *c, const struct node_id *id)
 {
     enum { OUTDATED_MS = 4 * CONTROL_PING_MS };
-    int64_t now = clock_steady().ms, unanswered_ms = 0;
+    int64_t now = clock_steady().ms;
+    struct ping_report pings = {0};
     struct known_member *known;
     bool is_due = false;
 
@@ -220,24 +221,24 @@ int64_t control_ping(struct control *c, const struct node_id *id)
         if ((is_due = now - known->ping_asked_ms >= CONTROL_PING_MS / 2))
             known->ping_asked_ms = now;
         if (now - known->pinged_ms < OUTDATED_MS)
-            unanswered_ms = known->unanswered_ms;
+            pings = known->pings;
     }
     pthread_mutex_unlock(&c->lock);
     if (is_due)
         mailbox_put(c, &(struct notice){.kind = NOTICE_PING, .id = *id});
-    return unanswered_ms;
+    return pings;
 }
 
 void mailbox_ping(struct control *c, const struct node_id *id)
 {
-    int64_t unanswered_us = membership_ping(cluster_membership(c->cluster), id);
+    struct ping_report pings = membership_ping(cluster_membership(c->cluster), id);
     struct known_member *known;
     LOCKED(&c->lock);
 
     if ((known = find_known(c, id)) == NULL)
         return;
     known->pinged_ms = clock_steady().ms;
-    known->unanswered_ms = unanswered_us / 1000;
+    known->pings = pings;
 }
 
 /* There may be thousands of these messages at once, and none may be lost. So each granule has a bit

@@ -432,6 +432,18 @@ static bool is_unreachable(struct worker *w, uint16_t member)
                                  !control_is_alive(w->server->control, &r->view->members[member].id));
 }
 
+/* Most pulls end within a round trip, and need no pings. */
+static bool has_poor_path(const struct exec *x, uint16_t source)
+{
+    struct link *l;
+
+    if (source == x->worker->routes.routes->self ||
+        (since(x->steady, wait_budget_began(x)).ms < CONTROL_PING_MS && !wait_budget_is_charged(x)))
+        return false;
+    return (l = links_find(x->worker->links, source)) != NULL &&
+           link_path_is_poor(link_path_look(l, x->steady), x->steady);
+}
+
 /* Returns true if the request does not wait any longer for a donor that has failed or cannot be reached.
  * The standby of a failed donor offers its items within 1.5 leases. The longer wait for the donor itself must
  * not hold up the cache. */
@@ -439,11 +451,12 @@ static bool is_donor_overdue(struct exec *x, const struct key *key, uint16_t sou
 {
     bool is_kept = store_keeps(x->store, key->db, key_slice(key));
     instant began = wait_budget_began(x);
+    span hold = {option_live(x->options, cluster_hold_ms)};
     int64_t absent_ms;
 
     if (source != SOURCE_AWAITED && !is_unreachable(x->worker, source))
-        return false;
-    if (reads && !is_kept && !wait_budget_allows(x, began, (span){option_live(x->options, cluster_hold_ms)}))
+        return reads && !is_kept && has_poor_path(x, source) && !wait_budget_allows(x, began, hold);
+    if (reads && !is_kept && !wait_budget_allows(x, began, hold))
         return true;
     if (source != SOURCE_AWAITED)
         return wait_budget_is_spent(x);
@@ -494,7 +507,8 @@ enum handover_key handover_look_for(struct exec *x, struct slice name, bool read
     if (move_lacks_room(x->worker, key.hash))
         return HANDOVER_NO_ROOM;
     is_late = is_late || is_donor_overdue(x, &key, source, reads);
-    if (is_late && (source == SOURCE_AWAITED || is_unreachable(x->worker, source)))
+    if (is_late &&
+        (source == SOURCE_AWAITED || is_unreachable(x->worker, source) || has_poor_path(x, source)))
         wait_budget_charge(x, wait_budget_began(x));
     if (!exec_may_park(x) || is_late)
         return stop_waiting(x, &key, id, reads, is_late);

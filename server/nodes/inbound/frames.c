@@ -26,6 +26,8 @@
 #include "server/nodes/remote/ask/queue.h"
 #include "server/nodes/remote/ask/script_text.h"
 #include "server/nodes/remote/ask/tracked.h"
+#include "server/nodes/remote/gather/gather.h"
+#include "server/nodes/remote/link/detour.h"
 #include "server/nodes/remote/link/link.h"
 #include "server/nodes/remote/transaction_frame.h"
 #include "server/net/memory.h"
@@ -449,12 +451,22 @@ static bool answer(struct worker *w, const struct inbound *h, struct entry *e, s
            !s->close_after_reply;
 }
 
+/* Returns true if a read of several cache keys takes a detour over this node. The asking node limits its
+ * time. */
+static bool relays_reads(struct conn *c)
+{
+    const struct gather *g = c->session.gather;
+
+    return g != NULL && g->is_hasty && !g->writes && (g->under_way > 0 || g->failures > 0) &&
+           (request_of(c)->asked.header.flags & PEER_HOPS) == HOPS_BY_ANOTHER;
+}
+
 /* Tells the asking node that the request has to wait, unless a third node will do this (ask.c). The
  * request may also come back from there, because its key was on the way to this node. */
 static void tell_if_here(struct worker *w, struct conn *c)
 {
     struct remote_request *g = request_of(c);
-    bool is_here = c->session.parked != PARK_CALL;
+    bool is_here = c->session.parked != PARK_CALL && !relays_reads(c);
 
     if (is_here && !g->waits_here)
         inbound_put_parked(&w->out, w, g->asked.header.id, max_wait_for(w, &c->session));

@@ -171,7 +171,8 @@ void inbound_put_parked(struct out *out, const struct worker *w, uint32_t id, ui
 
 void inbound_request_waits(struct conn *c, uint32_t ms)
 {
-    inbound_put_parked(inbound_answers(c->inbound->link), c->worker, request_of(c)->asked.header.id, ms);
+    if (c->session.parked == PARK_CALL || (c->session.parked == PARK_WAITING && !request_of(c)->waits_here))
+        inbound_put_parked(inbound_answers(c->inbound->link), c->worker, request_of(c)->asked.header.id, ms);
 }
 
 /* Returns true if this node could execute most requests at once now; see stages_run_here(). */

@@ -1,7 +1,6 @@
 /* wrap_sockets.c - the sockets of a simulated node. It gets no real ones, so nothing leaves the simulation.
  */
 #include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <stdarg.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -9,6 +8,7 @@
 
 #include <linux/errqueue.h>
 #include <linux/sockios.h>
+#include <linux/tcp.h>
 
 #include "tests/sim_nodes/layer/wrap.h"
 
@@ -122,8 +122,12 @@ WRAP(int, getsockopt, int fd, int level, int name, void *value, socklen_t *len)
         *(int *)value = s->error;
         s->error = 0;
     } else if (level == IPPROTO_TCP && name == TCP_INFO) {
-        ((struct tcp_info *)value)->tcpi_unacked = s->unacked_since != 0;
-        ((struct tcp_info *)value)->tcpi_last_ack_recv = (uint32_t)((world->now - s->last_ack) / MS);
+        struct tcp_info info = {.tcpi_unacked = s->unacked_since != 0,
+                                .tcpi_last_ack_recv = (uint32_t)((world->now - s->last_ack) / MS),
+                                .tcpi_retransmits = s->pause > 200 * MS, /* the first one was lost, too */
+                                .tcpi_snd_wnd = 1};
+
+        memcpy(value, &info, *len < sizeof info ? *len : sizeof info);
     } else {
         world_fail("an option of sockets that is not simulated");
     }

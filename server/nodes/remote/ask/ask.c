@@ -140,6 +140,14 @@ bool ask_has_failed_there(const struct ask *a)
     return a->state == ASK_ANSWERED && says_unavailable(a->session, a->reply);
 }
 
+/* Returns true if a cache request has waited for lost packets. Such waits would add up in a pipeline, even if
+ * each request gets its reply. */
+static bool has_stalled(const struct call *call, instant now)
+{
+    return call->link != NULL && since(now, call->began).ms >= 2 * CONTROL_PING_MS && call->silence_ms != 0 &&
+           !call->parked && (call->through || link_path_is_poor(&call->link->path, now));
+}
+
 static void on_done(void *arg, struct call *call, const struct call_answer *answer)
 {
     struct ask *a = arg;
@@ -152,10 +160,14 @@ static void on_done(void *arg, struct call *call, const struct call_answer *answ
     if ((a->waits_there || !wait_budget_is_full(budget)) && answer->end == CALL_ANSWERED &&
         says_unavailable(a->session, answer->bytes))
         wait_budget_charge_at(budget, call->began, w->steady, timeout);
+    if (has_stalled(call, w->steady))
+        wait_budget_charge_at(budget, call->began, w->steady, timeout);
     if (a->waits_there && !a->cut_off && !call_was_doubted(call, answer))
         a->deadline = after(w->steady, timeout);
     if (a->through)
-        budget->has_failed_detour = answer->end == CALL_LOST;
+        budget->has_failed_detour = answer->end == CALL_LOST ||
+                                    (answer->end == CALL_NOT_MINE && call->silence_ms != 0) ||
+                                    has_stalled(call, w->steady);
     a->waits_there = false;
     a->hurried = call->hurried;
     a->call = NULL;
@@ -180,7 +192,7 @@ static void on_told(void *arg, uint32_t ms)
 
     a->waits_there = true;
     /* The node that has sent the request to this one must not give up either. */
-    if (c->inbound != NULL && a->session->parked == PARK_CALL)
+    if (c->inbound != NULL && (a->session->parked == PARK_CALL || a->session->gather != NULL))
         hooks.request_waits(c, a->call->yields ? ms | PEER_PARKED_YIELDS : ms);
     a->changed(a);
 }

@@ -11,8 +11,8 @@
 #include "server/nodes/remote/link/link.h"
 
 enum {
-    SILENCE_LEAST_MS = 200, /* a shorter silence is normal, because TCP sends a lost packet again only then */
-    FAILOVER_LEASES = 2     /* after this time, the successor of a failed node should have its leases */
+    LAST_TRY_MS = 75,   /* for a read whose client has waited long enough already */
+    FAILOVER_LEASES = 2 /* after this time, the successor of a failed node should have its leases */
 };
 
 enum max_wait outage_max_wait(const struct exec *x, uint32_t flags, struct slice name)
@@ -51,6 +51,11 @@ static bool fails_over(const struct exec *x, struct slice name)
            since(x->steady, r->failed_at).ms < FAILOVER_LEASES * (int64_t)x->options->cluster_lease_ms;
 }
 
+static bool has_poor_path(const struct exec *x, const struct link *l)
+{
+    return l != NULL && link_path_is_poor(&l->path, x->steady);
+}
+
 static bool may_take_detour(const struct exec *x, uint16_t node)
 {
     return x->asked == NULL && detour_to(x->worker, node, 0) != node;
@@ -85,8 +90,10 @@ enum outage outage_of(const struct exec *x, uint16_t node, const struct ask *las
         return routes_are_long_unserved(x->worker) ? OUTAGE_SUSPECTED : OUTAGE_GAP;
     if (link_is_bad(l = links_to(x->worker->links, node)))
         return outage_of_link(x, node, l);
+    if (has_poor_path(x, l) && name.data != NULL && !store_keeps(x->store, x->db, name))
+        return OUTAGE_SUSPECTED;
     /* The other node may have passed the request on to a third one that does not answer. */
-    if ((was_asked && (last->cut_off || last->end == CALL_LOST)) ||
+    if ((was_asked && (last->cut_off || last->end == CALL_LOST)) || (is_refused && last->through) ||
         (is_refused && !control_has_majority(x->server->control)))
         return OUTAGE_SUSPECTED;
     return OUTAGE_NONE;
@@ -120,7 +127,20 @@ static int64_t silence_most_ms(const struct exec *x)
 {
     int64_t ms = option_live(x->options, cluster_hold_ms);
 
-    return ms > SILENCE_LEAST_MS ? ms : SILENCE_LEAST_MS;
+    return ms > LINK_SILENCE_LEAST_MS ? ms : LINK_SILENCE_LEAST_MS;
+}
+
+/* Returns how much of `most_ms` is left for this attempt. The reads of a pipeline share that time. */
+static int64_t time_left_ms(const struct exec *x, instant deadline, bool writes, int64_t most_ms)
+{
+    instant began = ask_wait_began(x->options, deadline);
+    int64_t ms = most_ms - since(x->steady, began).ms;
+
+    if (!writes && x->asked == NULL && wait_budget_is_charged(x)) {
+        ms = since(wait_budget_end(x, began, (span){most_ms}), x->steady).ms;
+        ms = ms > 0 ? ms : LAST_TRY_MS;
+    }
+    return ms > 0 && ms < most_ms ? ms : most_ms;
 }
 
 /* All attempts over bad links and detours share the time. A read spends half of it on the direct link, so
@@ -129,16 +149,17 @@ static int64_t silence_most_ms(const struct exec *x)
 void outage_limit_call(const struct exec *x, const struct ask *a, uint16_t node, bool writes,
                        instant deadline, struct call_options *o)
 {
-    int64_t ms = silence_most_ms(x), left_ms;
+    int64_t most_ms = silence_most_ms(x), ms = most_ms;
+    const struct link *l = links_to(x->worker->links, node);
+    bool is_bad = a->through || link_is_bad(l);
+    bool follows_detour = a->tries > 0 && a->node != node && a->version == x->worker->routes.routes->version;
 
-    if (writes && a->end == CALL_REFUSED)
+    if (writes && a->end == CALL_REFUSED && !is_bad && !has_poor_path(x, l))
         return;
-    if (a->through || link_is_bad(links_to(x->worker->links, node))) {
-        left_ms = ms - since(x->steady, ask_wait_began(x->options, deadline)).ms;
-        ms = left_ms > 0 && left_ms < ms ? left_ms : ms;
-    } else if (!writes) {
-        ms /= 2;
-    }
+    if (is_bad || follows_detour || has_poor_path(x, l))
+        ms = time_left_ms(x, deadline, writes, most_ms);
+    if (!is_bad && !writes && ms > most_ms / 2)
+        ms = most_ms / 2;
     o->silence_ms = (uint32_t)ms;
     if (writes) {
         o->doubt_ms = o->doubt_ms != 0 && o->doubt_ms < ms ? o->doubt_ms : (uint32_t)ms;

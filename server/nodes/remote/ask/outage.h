@@ -20,7 +20,7 @@
 enum outage {
     OUTAGE_NONE,
     OUTAGE_GAP,       /* no node serves the key at this moment, usually because it is moving */
-    OUTAGE_SUSPECTED, /* the link to its node is broken or silent, or that node has no serving lease */
+    OUTAGE_SUSPECTED, /* the link to its node is broken, silent or lossy, or that node has no lease */
     OUTAGE_CERTAIN,   /* its node has ended or answers nobody, and no successor serves the key yet */
     OUTAGE_HERE       /* this node has lost the majority, or all nodes stop */
 };

@@ -444,7 +444,8 @@ static bool is_waited_for(struct link *l, struct call *c, instant now)
 {
     struct worker *w = l->links->worker;
 
-    if (c->told == NULL || c->hurried || c->through || !link_works(l))
+    if (c->told == NULL || c->hurried || c->through || !link_works(l) ||
+        (c->silence_ms != 0 && link_path_is_poor(&l->path, now)))
         return false;
     if (c->busy_until.ms == 0) {
         c->busy_until = after(now, (span){option_live(w->exec.options, cluster_busy_timeout)});
@@ -477,20 +478,24 @@ static bool is_lost(struct link *l, struct call *c, instant now)
     return false;
 }
 
-/* The node must have been silent for half of the call's time, so a few lost pings do not end a long wait for
- * a busy node. */
+/* Over a good path, the node must have been silent for half of the call's time, so that a short pause does
+ * not end a long wait for a busy node. */
 bool call_is_silent(struct link *l, const struct call *c, instant now)
 {
-    int64_t half_ms = since(now, c->began).ms / 2, quiet_ms = now.ms - l->heard_ms, unanswered_ms;
+    int64_t age_ms = since(now, c->began).ms, quiet_ms = now.ms - l->heard_ms;
+    const struct link_path *path;
+    bool is_mute;
 
     if (c->silence_ms == 0 || c->parked)
         return false;
     if (c->through)
         return !is_before(now, c->quits);
-    if (quiet_ms < CONTROL_PING_MS)
+    if (quiet_ms < CONTROL_PING_MS && age_ms < c->silence_ms / 2)
         return false;
-    unanswered_ms = control_ping(l->links->worker->server->control, &l->node);
-    if (is_before(now, c->quits) || quiet_ms < half_ms || unanswered_ms < half_ms || unanswered_ms == 0)
+    path = link_path_look(l, now);
+    is_mute = quiet_ms >= CONTROL_PING_MS && quiet_ms >= age_ms / 2 && path->unanswered_ms > 0 &&
+              path->unanswered_ms >= age_ms / 2;
+    if (is_before(now, c->quits) || !(is_mute || link_path_is_poor(path, now)))
         return false;
     if (l->silent_since_ms == 0)
         l->silent_since_ms = c->began.ms;

@@ -75,9 +75,9 @@ struct call_options {
     /* If the link is silent for this long, the call ends as lost, and the other node does not execute it
      * any more. 0: wait until `max_wait_ms` is over. */
     uint32_t doubt_ms;
-    /* From this time on, the call ends as lost if the node answers neither on the link nor to pings. A busy
-     * node answers these. A call with `through` ends then in any case, unless it waits there. 0: the call
-     * does not end before the node is suspect. */
+    /* From this time on, the call ends as lost if the node answers neither on the link nor to pings, or if
+     * the path is poor (link_path.h). A busy node answers all pings. A call with `through` ends then in any
+     * case, unless it waits there. 0: the call does not end before the node is suspect. */
     uint32_t silence_ms;
     bool writes; /* so `silence_ms` does not end the call while the other node may still execute it */
     /* The other node has to forward the request to a third one. So its silence does not mean that the link

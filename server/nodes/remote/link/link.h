@@ -37,6 +37,7 @@
 #include "server/nodes/remote/ask/tracked.h"
 #include "server/nodes/remote/link/call.h"
 #include "server/nodes/remote/link/handshake.h"
+#include "server/nodes/remote/link/link_path.h"
 #include "server/nodes/remote/link/peer_clock.h"
 
 enum link_state {
@@ -151,6 +152,7 @@ struct link {
     /* The link is not down, but a call timed out, and nothing has arrived since the call began at this time,
      * in ticks. 0: the link is not silent. */
     int64_t silent_since_ms;
+    struct link_path path;
     /* For tracked.c. */
     bool tracks;   /* this node needs the invalidations that arrive over this link */
     bool watching; /* this node has asked whether the other one still sends them, and waits for the answer */

@@ -54,5 +54,11 @@ class Watch:
     def longest(self, name, since=0):
         return max(took for began, took, _ in self.seen[name] if began >= since)
 
+    def check_prompt(self):
+        """Pings can only sample a path, so about one request in some thousands is late before they have shown its losses."""
+        for name, seen in self.seen.items():
+            late = [(began, took) for began, took, _ in seen if took >= TIMEOUT]
+            assert len(late) <= 1, (name, late)
+
     def replies(self, name):
         return [reply for _, _, reply in self.seen[name]]
