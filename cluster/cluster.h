@@ -295,6 +295,7 @@ struct cluster_voters {
      * voters. 0: there is none. */
     char crowded_zone[ZONE_MAX + 1];
     unsigned crowded_voters;
+    bool are_too_few; /* there are enough nodes for five voters, but fewer vote */
     /* cluster_voters() sets these two to false. The caller has to set them from the counters of the
      * transport and of membership. */
     bool strangers; /* nodes with another cluster name or secret send packets to this node */

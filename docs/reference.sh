@@ -247,6 +247,7 @@ Field | Meaning
 `cluster_disks_bad` | Nodes known to have a [full or broken disk](../cluster/OPERATING.md#full-disks)
 `cluster_disks_failing` | Those that cannot write their `cluster-config-file` at all, or have tried for 10 s to sync their vote file
 `cluster_disk_advice` | Names one of these disks
+`cluster_seeds_advice` | Recommends five voters
 `cluster_zone_advice` | Names a zone that has [a majority of the voters](CLUSTER.md#voters), although the zones would allow better
 `cluster_absent0` ... | Unreachable nodes
 `cluster_probation0` ... | Unstable nodes, which get no keys for a while

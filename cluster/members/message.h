@@ -69,6 +69,7 @@ struct voter_note {
     uint64_t boots, list;
     int64_t at_us; /* 0: nothing */
     uint8_t flags;
+    uint64_t seeds; /* the hash of its first seeds; 0: its version does not tell */
 };
 enum { VITALS_BOUND = 2 }; /* a bit of `voters`: the node serves only what the voters allow */
 

@@ -63,6 +63,8 @@ static bool has_turn(const struct cluster *c, unsigned g, enum turn turn)
 {
     const struct serving_lease *t = &c->leases->serving_leases[g];
 
+    if (!t->keeps && wait_for_late_holder(c, g))
+        return false;
     if (turn == TURN_ALL || t->serving || c->leases->from_file[g])
         return true;
     if (t->copied.number > 0 && !c->leases->failover[g].claim.is_transfer) /* also if the holder is back */

@@ -114,6 +114,12 @@ struct recalled_place {
     unsigned place;
 };
 
+/* The last time without a quorum; see leases_wait.c. */
+struct quorum_outage {
+    bool had_quorum;  /* since the start, or since the voters were declared lost */
+    int64_t until_us; /* 0: there was none */
+};
+
 struct leases {
     struct voters_record record; /* the voters; for record 0, see leases_record() */
     uint64_t list, first_list;   /* hashes of this record, and of the voters in cluster-seeds */
@@ -141,6 +147,7 @@ struct leases {
     bool alone;        /* there has never been another node */
     bool first;        /* this node was alone, and other nodes get no keys from it before it needs leases */
     bool had_most;
+    struct quorum_outage outage;
     bool has_quorum; /* in this round; see wait_note_quorum() */
     bool *served;    /* whether the table and the next view regard this node as serving the granule */
     int64_t *until_us, *rest_us;
@@ -241,6 +248,10 @@ bool leases_differ(const struct cluster *, const struct vitals *theirs);
 bool leases_is_voter(const struct cluster *);
 
 /* ---- leases_seeds.c: the voters and the first seeds ---- */
+/* Returns true if this is the address of one of the first seeds. */
+bool seeds_include(const struct cluster *, const struct address *);
+/* Returns true if all living nodes have said that they have the same first seeds as this one. */
+bool seeds_are_common(const struct cluster *);
 /* Returns true if the first voters are about to choose a record that names them by their ids. */
 bool seeds_need_record(const struct cluster *);
 /* Notes which voter is at each of the first seeds. Returns true if the state file has to be written. */
@@ -261,6 +272,9 @@ void notes_tell_voters(struct cluster *);
 void notes_tell_all(struct cluster *);
 /* Asks the voters and some other nodes about their state. */
 void notes_ask(struct cluster *);
+bool notes_heard_since(const struct cluster *, const struct record *, int64_t since_us);
+/* Asks the living nodes for which that is false. */
+void notes_ask_unheard(struct cluster *, int64_t since_us);
 /* Returns what this process has said, or NULL if it has said nothing. Then its version may be too old. */
 const struct voter_note *notes_of(const struct cluster *, const struct record *);
 /* Returns true if the node has lately sent this flag of enum NODE_... */
@@ -367,6 +381,10 @@ int64_t wait_for_return_us(const struct cluster *, const struct holder *process)
 void wait_note_quorum(struct cluster *, int64_t now_us);
 /* For a granule that this node asks for, but does not serve: returns true if it must not give up yet. */
 bool wait_for_voters(struct cluster *, unsigned granule, int64_t now_us);
+/* Returns true if the quorum has just returned, and this node may still follow. */
+bool wait_for_late_node(const struct cluster *, const struct node_id *);
+/* Returns true if the granule must not begin empty yet, because its holder is such a node. */
+bool wait_for_late_holder(const struct cluster *, unsigned granule);
 
 /* ---- leases_grant.c: this node is a voter ---- */
 /* Writes the answer into `room`, which has DATAGRAM_MAX bytes. Returns false if there is no answer now.

@@ -13,6 +13,8 @@
  * need not wait, because no better nodes can follow.
  * (5) A new leader first finishes a change that a former one has begun. Later, its voters may be gone.
  * (6) If a disk keeps a stopping voter from handing over, and the others need its vote, it does not leave.
+ * (7) If all nodes name the same first seeds, and these are more or fewer than the voters, they become the
+ * voters. With another number, seeds without their files could serve as a second cluster beside the first.
  * Only nodes that answer, and that can write a state file, become voters. Nothing changes while
  * a node lives that does not know records, because its version is too old. */
 #include "cluster/voters/leases_inside.h"
@@ -92,7 +94,8 @@ static bool must_go(struct cluster *c, const struct voters_record *present, unsi
     }
     if (*gone_us == 0)
         *gone_us = now;
-    return now - *gone_us >= GONE_US || has_left(c, present, voter) || seeds_have_substitute(c, voter) ||
+    return (now - *gone_us >= GONE_US && !wait_for_late_node(c, &present->voter[voter].id)) ||
+           has_left(c, present, voter) || seeds_have_substitute(c, voter) ||
            (present->number > 0 ? is_taken(c, &present->voter[voter].at) : lists_differ(c));
 }
 
@@ -144,21 +147,13 @@ static unsigned count_in_zone(const struct cluster *c, const struct wish *w, con
     return count;
 }
 
-static bool is_first_seed(const struct cluster *c, const struct address *at)
-{
-    for (unsigned s = 0; s < c->options.voter_count; s++)
-        if (address_equals(&c->options.voters[s], at))
-            return true;
-    return false;
-}
-
 /* One of the first seeds is best, because those without a vote can begin a second cluster if they lose their
  * state files. Next comes the zone with the fewest voters. A node without a zone may be in any of them. */
 static unsigned points_of(const struct cluster *c, const struct record *r, const struct wish *w)
 {
     unsigned points = r->zone[0] != '\0' ? w->count - count_in_zone(c, w, r->zone) : 0;
 
-    return is_first_seed(c, &r->address) ? VOTERS_MAX + points : points;
+    return seeds_include(c, &r->address) ? VOTERS_MAX + points : points;
 }
 
 /* Returns the best node that is ready, and neither in `w` nor in `but`. Returns NULL if there is none. */
@@ -247,7 +242,7 @@ static bool are_first_seeds(const struct cluster *c, const struct wish *w)
 {
     unsigned i = 0;
 
-    while (i < w->count && is_first_seed(c, &w->voter[i].at))
+    while (i < w->count && seeds_include(c, &w->voter[i].at))
         i++;
     return i == w->count && w->count == c->options.voter_count;
 }
@@ -267,6 +262,21 @@ static bool grows(struct cluster *c, struct wish *w)
         return true;
     w->count = 1;
     return lists_differ(c);
+}
+
+/* Rule 7. Changes `w` only if it returns true. */
+static bool follows_seeds(const struct cluster *c, const struct voters_record *present, struct wish *w)
+{
+    static const struct wish nobody;
+    struct wish seeds = {.count = 0};
+
+    if (c->options.voter_count == 1 || c->options.voter_count == present->count || !seeds_are_common(c))
+        return false;
+    add_ready(c, &seeds, c->options.voter_count, &nobody);
+    if (!are_first_seeds(c, &seeds))
+        return false;
+    *w = seeds;
+    return true;
 }
 
 /* Finds out which voters the cluster should have. Returns false if nothing has to change. */
@@ -290,6 +300,9 @@ static bool wants_others(struct cluster *c, const struct voters_record *present,
             add(w, &v->id, &v->at);
         }
     }
+    /* A voter that is only missing may name other seeds. */
+    if (present->count > 1 && living + going.count == present->count && follows_seeds(c, present, w))
+        return true;
     if (going.count == 0)
         return present->count == 1 ? grows(c, w) : living == present->count && lists_differ(c);
     stay = w->count;

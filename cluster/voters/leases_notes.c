@@ -45,7 +45,10 @@ static unsigned own_flags(const struct cluster *c)
 
 static void tell(struct cluster *c, const struct address *to, bool asks)
 {
-    struct voter_message m = {.type = VOTER_HERE, .list = c->leases->list, .record = c->leases->record};
+    struct voter_message m = {.type = VOTER_HERE,
+                              .list = c->leases->list,
+                              .seeds = c->leases->first_list,
+                              .record = c->leases->record};
 
     m.flags = (uint8_t)(own_flags(c) | (asks ? NODE_ASKS : 0U) | (claims_are_open(c) ? NODE_MOVES : 0U));
     leases_say(c, to, &m);
@@ -90,10 +93,28 @@ void notes_ask(struct cluster *c)
             continue;
         place++;
         if (voters_find(&voters, &r->id) < voters.count || notes_of(c, r) == NULL ||
-            (place > lead->polled && asked++ < POLLED))
+            (place > lead->polled && asked++ < POLLED) ||
+            (voters.count != c->options.voter_count && seeds_include(c, &r->address)))
             tell(c, &r->address, true);
     }
     lead->polled = place > lead->polled + POLLED ? lead->polled + POLLED : 0;
+}
+
+bool notes_heard_since(const struct cluster *c, const struct record *r, int64_t since_us)
+{
+    const struct voter_note *note = notes_of(c, r);
+
+    return node_id_equals(&r->id, &c->self) || (note != NULL && note->at_us >= since_us);
+}
+
+void notes_ask_unheard(struct cluster *c, int64_t since_us)
+{
+    const struct record *r;
+    uint32_t cursor = 0;
+
+    while ((r = membership_next(c->members, &cursor)) != NULL)
+        if (r->state == MEMBER_ALIVE && !notes_heard_since(c, r, since_us))
+            tell(c, &r->address, true);
 }
 
 /* Unlike leases_is_voter(), this is not true for all nodes before the first record of voters. */
@@ -200,7 +221,7 @@ void notes_hear(struct cluster *c, const struct message_sender *from, const stru
         c->leases->leading.look_us = cluster_now(c); /* this may be a voter */
     if (c->leases->record.number == 0 && (m->flags & ~note->flags & NODE_NEEDS_VOTE_FILE))
         c->leases->leading.look_us = cluster_now(c);
-    *note = (struct voter_note){r->incarnation >> 16, m->list, cluster_now(c), m->flags};
+    *note = (struct voter_note){r->incarnation >> 16, m->list, cluster_now(c), m->flags, m->seeds};
     if (m->record.number > 0)
         leases_adopt(c, &m->record);
     if ((m->flags & NODE_ASKS) ||

@@ -13,6 +13,29 @@
 
 static const struct node_id unknown;
 
+bool seeds_include(const struct cluster *c, const struct address *at)
+{
+    for (unsigned s = 0; s < c->options.voter_count; s++)
+        if (address_equals(&c->options.voters[s], at))
+            return true;
+    return false;
+}
+
+bool seeds_are_common(const struct cluster *c)
+{
+    const struct record *r;
+    uint32_t cursor = 0;
+
+    while ((r = membership_next(c->members, &cursor)) != NULL) {
+        const struct voter_note *note = notes_of(c, r);
+
+        if (r->state <= MEMBER_SUSPECT && !node_id_equals(&r->id, &c->self) &&
+            (note == NULL || note->seeds != c->leases->first_list))
+            return false;
+    }
+    return true;
+}
+
 /* ---- rule 1 ---- */
 
 /* Unlike notes_say(), it also trusts an old note, because a node that is no voter seldom gets new ones. */

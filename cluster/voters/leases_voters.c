@@ -185,6 +185,7 @@ static void start_over(struct cluster *c)
 
     for (unsigned g = 0; leases_kept(c) && g < granules_of(c); g++)
         serving_lease_drop(&l->serving_leases[g]);
+    l->outage = (struct quorum_outage){0};
     voter_start_over(&l->voter, cluster_now(c));
 }
 

@@ -1,4 +1,4 @@
-/* leases_wait.c - waits for absent nodes, because they may return with their vote files or their kept keys
+/* leases_wait.c - waits for absent nodes, because they may return with their vote files or their keys
  *
  * A node keeps its items, and a voter its reservations for standbys, while an absent voter could still decide
  * for them. Nobody serves these granules meanwhile, so the wait has a limit. It only delays decisions, and so
@@ -19,11 +19,38 @@ static int64_t max_wait_us(const struct cluster *c)
     return (l->sync.protects_keys ? PROTECTED_WAIT : CACHE_WAIT) * c->options.lease_us;
 }
 
+static bool outage_is_recent(const struct cluster *c)
+{
+    int64_t until_us = c->leases->outage.until_us;
+
+    return until_us != 0 && cluster_now(c) - until_us < CACHE_WAIT * c->options.lease_us;
+}
+
+/* Returns from when on a message shows that its sender is back. A node that was frozen first reads old ones.
+ */
+static int64_t roll_call_us(const struct cluster *c)
+{
+    return c->leases->outage.until_us + c->options.lease_us / 8;
+}
+
+/* Finds out which nodes are back after an outage, so that the failover of these is not delayed. */
+static void note_outage(struct cluster *c, int64_t now)
+{
+    struct quorum_outage *outage = &c->leases->outage;
+
+    outage->had_quorum |= leases_most_have_answered(c, c->leases->terms.adopted_us + 1);
+    if (outage->had_quorum && !leases_reach_most(c))
+        outage->until_us = now;
+    else if (outage_is_recent(c) && now >= roll_call_us(c))
+        notes_ask_unheard(c, roll_call_us(c));
+}
+
 /* The limit counts from the last change of the members, because a voter may return after any time. */
 void wait_note_quorum(struct cluster *c, int64_t now)
 {
     struct leases *l = c->leases;
 
+    note_outage(c, now);
     l->has_quorum = leases_most_have_answered(c, now - c->options.lease_us / 4 * 3);
     if (!l->has_quorum && now - c->members_us < max_wait_us(c) && now > l->voter.no_quorum_us)
         l->voter.no_quorum_us = now;
@@ -93,7 +120,7 @@ bool wait_for_voters(struct cluster *c, unsigned g, int64_t now)
     return true;
 }
 
-/* ---- a node may return with the last copy of its kept keys ---- */
+/* ---- a node may return with the last copy of its keys ---- */
 
 /* A node without its state file returns with a new id. */
 static bool has_successor(const struct cluster *c, const struct record *dead)
@@ -109,16 +136,32 @@ static bool has_successor(const struct cluster *c, const struct record *dead)
 }
 
 /* A process that was declared dead may only be frozen or cut off. */
+static bool may_return(const struct cluster *c, const struct holder *process)
+{
+    const struct record *r = process->boots > 0 ? membership_find(c->members, &process->id, NULL) : NULL;
+
+    return r != NULL && r->incarnation >> 16 == process->boots && r->state != MEMBER_LEFT &&
+           !has_successor(c, r);
+}
+
 int64_t wait_for_return_us(const struct cluster *c, const struct holder *process)
 {
-    const struct record *r;
+    return c->leases->keeps_keys && may_return(c, process) ? PROTECTED_WAIT * c->options.lease_us : 0;
+}
 
-    if (!c->leases->keeps_keys || process->boots == 0)
-        return 0;
-    r = membership_find(c->members, &process->id, NULL);
-    if (r == NULL || r->incarnation >> 16 != process->boots || r->state == MEMBER_LEFT || has_successor(c, r))
-        return 0;
-    return PROTECTED_WAIT * c->options.lease_us;
+/* When a switch reboots, its ports seldom return in the same second. */
+bool wait_for_late_node(const struct cluster *c, const struct node_id *id)
+{
+    const struct record *r = outage_is_recent(c) ? membership_find(c->members, id, NULL) : NULL;
+
+    return r != NULL && r->state == MEMBER_DEAD && !notes_heard_since(c, r, roll_call_us(c));
+}
+
+bool wait_for_late_holder(const struct cluster *c, unsigned g)
+{
+    const struct holder *holder = &holders_at(c->table, g)->holder;
+
+    return wait_for_late_node(c, &holder->id) && may_return(c, holder);
 }
 
 void cluster_set_keeps_keys(struct cluster *c, bool keeps_keys)

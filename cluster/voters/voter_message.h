@@ -5,7 +5,7 @@
  *
  *   version:1  type:1  flags:1  list:8  round:8 leader:8  round:8 leader:8  record
  *
- *   here      74  list              "This is my record, and my state"; also the answer to itself
+ *   here      74  list seeds        "This is my record, and my state"; also the answer to itself
  *   promise   75  list ballot       "Please take part in no lower ballot than this one"
  *   promised  76  list ballot ballot record   "I promise this." The second ballot and the record are what the
  *                                   voter has already accepted
@@ -14,6 +14,8 @@
  *   refused   79  list ballot       "I have promised this higher ballot"
  *
  * `list` is the hash of the sender's present record. The record is left out if it is that of cluster-seeds.
+ * `seeds` is the hash of its first seeds. It takes the place of the first leader, which older versions set to
+ * 0 and ignore.
  */
 #ifndef CORRAL_VOTER_MESSAGE_H
 #define CORRAL_VOTER_MESSAGE_H
@@ -46,7 +48,7 @@ enum {
 struct voter_message {
     enum voter_message_type type;
     uint8_t flags;
-    uint64_t list;
+    uint64_t list, seeds;
     struct ballot ballot, accepted;
     struct voters_record record; /* number 0: none */
 };

@@ -148,6 +148,21 @@ static bool voters_change(const struct cluster *c)
             seeds_need_record(c));
 }
 
+/* While three voters become five, two crashes still stop the cluster. So only the old ones count so far, and
+ * they come first in the record. */
+static void omit_added_voters(const struct cluster *c, struct cluster_voters *out)
+{
+    const struct voter_sets *sets = &c->leases->terms.sets;
+    unsigned old = (unsigned)__builtin_popcount(sets->old);
+
+    if (old <= 1 || old >= (unsigned)__builtin_popcount(sets->now))
+        return;
+    out->voters = old;
+    out->answering = (unsigned)__builtin_popcount(leases_answering(c) & sets->old);
+    if (out->vouching > out->answering)
+        out->vouching = out->answering;
+}
+
 bool cluster_is_bound(const struct cluster *c)
 {
     return leases_rule(c);
@@ -169,7 +184,11 @@ void cluster_voters(const struct cluster *c, struct cluster_voters *out)
     out->vouching = vouching(c);
     out->fragile = is_fragile(c);
     out->crowded_voters = leading_crowded_zone(c, out->crowded_zone);
+    out->are_too_few = leases_rule(c) && membership_live(c->members) >= VOTER_SET_MAX &&
+                       __builtin_popcount(c->leases->terms.sets.now) < VOTER_SET_MAX;
     out->enough = cluster_hears_voters(c);
+    if (out->enough)
+        omit_added_voters(c, out);
     /* `corral restart` waits until all voters vouch. It must also wait for the end of a change. */
     if (voters_change(c) && out->vouching == out->voters)
         out->vouching--;

@@ -40,7 +40,7 @@ data:
     include /etc/corral/secret/password.conf
     cluster-enabled yes
     cluster-secret-file /etc/corral/secret/cluster.key
-    # The nodes look for each other here. If you add or remove nodes, keep this list as it is.
+    # The nodes look for each other here, and these pods vote. Name five of them if you have five or more.
     cluster-seeds corral-0.corral-nodes corral-1.corral-nodes corral-2.corral-nodes
     cluster-config-file /var/lib/corral/cluster.state
 ---
@@ -90,7 +90,7 @@ metadata:
 spec:
   serviceName: corral-nodes
   replicas: 3
-  # Start all nodes at once, because none serves keys until two of the first three run.
+  # Start all nodes at once, because none serves keys until most of the seeds run.
   podManagementPolicy: Parallel
   selector:
     matchLabels:
@@ -103,7 +103,7 @@ spec:
         app.kubernetes.io/instance: corral
       annotations:
         # A node reads its configuration only when it starts, so a change replaces the pods one by one.
-        checksum/config: "eb18c9b4871c49c6b377ba865c694d87850933d69c0b3ecb717bbe85173746f3"
+        checksum/config: "de07a1336234d894384f5976395487252243f8ad72166dd1d615f76967cb83d8"
         prometheus.io/scrape: "true"
         prometheus.io/port: "8080"
     spec:

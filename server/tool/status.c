@@ -248,6 +248,7 @@ static void show_consistency(const redisReply *info)
         show_voters(info);
     show_advice("disk", info, "cluster_disk_advice");
     show_advice("warning", info, "cluster_zone_advice");
+    show_advice("advice", info, "cluster_seeds_advice");
 }
 
 static void show_policies(const redisReply *nodes)

@@ -98,14 +98,49 @@ def crash_with_bad_disk(w, voters):
 @voter_step
 def majority_loses_files(w, voters):
     """The cluster must serve again without an operator, unless these voters are not the first seeds. Any key may be lost."""
-    majority = [k for k in voters if k in w.nodes.seeds][:w.random.choice([2, 2, 3])]
-    if len(majority) < 2:
+    least = len(voters) // 2 + 1
+    majority = [k for k in voters if k in w.nodes.seeds][:least + w.random.choice([0, 0, 1])]
+    if len(majority) < least:
         return
     for k in w.nodes.running():
         announce(w, k, "may lose its keys")
     for k in majority:
         crash(w, k)
         w.nodes.replace_machine(k)
+
+
+@voter_step
+def switch_reboots(w, _):
+    """No node reaches another one, and their ports return within some seconds. No key may be lost, unless a standby
+    takes over from a late node."""
+    for k in w.nodes.running() if "standby" in w.plan.options else []:
+        announce(w, k, "may lose the keys that have no replica")
+    cables = [between([k], w.nodes.places) for k in w.random.sample(w.nodes.places, len(w.nodes.places))]
+    for routes in cables:
+        change_routes_by(1, routes, cuts=1)
+    sleep(w.random.choice([4, 10]))
+    for routes in cables:
+        pause(w, 8 / len(cables))
+        change_routes_by(-1, routes, cuts=1)
+
+
+@voter_step
+def other_number_of_seeds(w, voters):
+    """A rolling restart changes three seeds to five, or five to three. A node may crash while the voters follow."""
+    if len(w.nodes.places) < 5:
+        return
+    w.nodes.seeds = w.nodes.places[:5 if len(voters) == 3 else 3]
+    for k in w.random.sample(w.nodes.places, len(w.nodes.places)):
+        w.settle()
+        w.stop([k])
+        w.start(k)
+    if w.random.random() < 0.5:
+        w.settle()
+        pause(w, 5)
+        crash(w, w.one())
+        bring_back(w)
+    wanted = {"seats": str(len(w.nodes.seeds)), "seats_vouching": str(len(w.nodes.seeds))}
+    w.wait("the voters did not follow the seeds", lambda: wanted.items() <= w.nodes.figures(1).items())
 
 
 @contextlib.contextmanager

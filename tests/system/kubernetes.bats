@@ -197,6 +197,14 @@ was_refused() # APP
     grep -x "appVersion: \"$version\"" "$CHART/Chart.yaml"
 }
 
+@test "the chart names five seeds from five pods on" {
+    wants helm
+    for pods_and_seeds in 3:3 4:3 5:5 9:5; do
+        render --set "replicas=${pods_and_seeds%:*}" | grep '^ *cluster-seeds' | grep -o ' [a-z-]*-[0-4]\.[a-z-]*-nodes' | sort -u >seeds
+        [ "$(wc -l <seeds)" = "${pods_and_seeds#*:}" ]
+    done
+}
+
 @test "the chart warns of standby without persistence" {
     wants helm
     while read -r values warnings; do

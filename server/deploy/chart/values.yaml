@@ -9,6 +9,7 @@ image:
   pullSecrets: []
 
 # 1 is a single node, and 3 or more are a cluster. A release cannot change from one kind to the other.
+# From 5 on, five pods vote, so the cluster keeps serving if any two crash.
 replicas: 3
 
 # A node uses seven eighths of the memory limit as maxmemory.

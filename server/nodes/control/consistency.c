@@ -200,7 +200,7 @@ static bool has_advice(const struct cluster_voters *s)
 
 size_t consistency_lines(const struct cluster_voters *s)
 {
-    return 1 + s->voters + has_advice(s) + (s->crowded_voters > 0);
+    return 1 + s->voters + has_advice(s) + (s->crowded_voters > 0) + s->are_too_few;
 }
 
 void consistency_line(const struct cluster_voters *s, size_t i, char *line, size_t len)
@@ -209,6 +209,13 @@ void consistency_line(const struct cluster_voters *s, size_t i, char *line, size
 
     if (i == 0) {
         snprintf(line, len, "consistency:%s", consistency_promise(s));
+        return;
+    }
+    if (i > s->voters + has_advice(s) + (s->crowded_voters > 0)) {
+        snprintf(
+            line, len,
+            "seeds_advice:two crashes can stop this cluster. For five voters, name the same five seeds in "
+            "cluster-seeds on all nodes, and restart them one by one. All nodes need a cluster-config-file");
         return;
     }
     if (i > s->voters + has_advice(s)) {

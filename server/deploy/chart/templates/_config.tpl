@@ -16,8 +16,8 @@ user trusted-clients on {{ range $.Values.memcached.trustedKeys | default (list 
 {{- if include "corral.isCluster" . }}
 cluster-enabled yes
 cluster-secret-file /etc/corral/secret/cluster.key
-# The nodes look for each other here. If you add or remove nodes, keep this list as it is.
-cluster-seeds {{ $name }}-0.{{ $name }}-nodes {{ $name }}-1.{{ $name }}-nodes {{ $name }}-2.{{ $name }}-nodes
+# The nodes look for each other here, and these pods vote. Name five of them if you have five or more.
+cluster-seeds{{ range until (ternary 5 3 (ge (int .Values.replicas) 5)) }} {{ $name }}-{{ . }}.{{ $name }}-nodes{{ end }}
 cluster-config-file /var/lib/corral/cluster.state
 {{- end }}
 {{- if .Values.persistence.enabled }}
