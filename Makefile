@@ -11,7 +11,7 @@ endif
 .DEFAULT_GOAL := all
 .DELETE_ON_ERROR:
 .SUFFIXES:
-.PHONY: all deps run check test test-all test-extended test-programs test-long test-size test-drill sim sim-long sim-nodes coverage chaos lint lint-scripts asan tsan fuzz bench bench-herd bench-fleet bench-apps bench-cluster bench-eviction bench-workloads bench-predict bench-size placement \
+.PHONY: all deps run check test test-all test-extended test-programs test-long test-size test-drill sim sim-long sim-nodes coverage chaos lint lint-scripts asan tsan fuzz bench bench-herd bench-fleet bench-apps bench-tier bench-cluster bench-eviction bench-workloads bench-predict bench-size placement \
         compare test-faults test-upgrade bench-failover bench-clients lab docs install \
         deb dist manifest test-bats clean help FORCE
 
@@ -402,7 +402,7 @@ TEST_PROGRAMS = $(SIM) $(SLOW_TESTS) $(filter-out $(SLOW_TESTS),$(TESTS)) $(FUZZ
 CHOSEN_PROGRAMS := $(if $(ONLY),$(call with_only,$(TEST_PROGRAMS)),$(TEST_PROGRAMS))
 CHOSEN_FILES    := $(if $(ONLY),$(call with_only,$(SYSTEM_TESTS)),$(SYSTEM_TESTS))
 # The thread sanitizer does not see that only one thread of a simulated node runs at a time.
-CHOSEN_SIM_NODES := $(if $(filter tsan,$(VARIANT)),,$(if $(filter %/sim_nodes.bats,$(CHOSEN_FILES)),$(SIM_NODES)))
+CHOSEN_SIM_NODES := $(if $(filter tsan,$(VARIANT)),,$(if $(filter %/sim_nodes.bats %/tier_bench.bats,$(CHOSEN_FILES)),$(SIM_NODES)))
 
 RUN_TESTS = $(if $(strip $(CMOCKA_LIBS)),,$(error The tests need libcmocka-dev: run make deps check)) \
             CORRAL_BIN="$(CURDIR)/$(BIN)" OBJ="$(OBJ)" VARIANT="$(VARIANT)" ONLY="$(ONLY)" $(TEST_RUNNER) tests/run
@@ -530,6 +530,9 @@ bench: all ## compare Corral with redis and memcached. Writes obj/reports/speed.
 
 bench-herd: all ## measure what happens when many clients miss the same key. Writes obj/reports/herds.md
 	@bench/run-herd
+
+bench-tier: $(SIM_NODES) ## count queries, errors and stale keys of a plain cache through faults, beside memcached [TIER_ARGS=lossy]
+	@bench/tier/run --programs $(OBJ)/sim_nodes $(TIER_ARGS)
 
 bench-fleet: all ## count the database queries of a fleet of applications [FLEET_ARGS=--check]. Writes obj/reports/fleet.md
 	@bench/fleet/run --bin $(BIN) $(if $(filter 1,$(BENCH_QUICK)),--queries 300 --seconds 12,--report obj/reports/fleet.md) $(FLEET_ARGS)
