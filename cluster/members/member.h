@@ -148,6 +148,8 @@ void membership_set_weight(struct membership *, uint16_t weight);
 void membership_vouch(struct membership *, const struct node_id *, int64_t age_us);
 /* Reports that the data link was reset or refused. This counts as hard evidence by one observer. */
 void membership_link_refused(struct membership *, const struct node_id *);
+/* Returns true if its machine has refused a datagram, so the member is not merely frozen or cut off. */
+bool membership_port_was_closed(const struct membership *, const struct node_id *);
 /* Pings a node whose data link is silent, to tell a busy node from a frozen one or a bad network. Unlike a
  * probe, this never makes the node suspect. Call it again and again. */
 struct ping_report membership_ping(struct membership *, const struct node_id *);

@@ -436,8 +436,27 @@ void probe_refused(struct membership *m, const struct node_id *id)
         gone(m, member, is_current(m) && m->probe.member == member);
 }
 
+static void note_closed_port(struct membership *m, const struct address *whom)
+{
+    for (uint32_t i = 0; i < roster_end(m->roster); i++) {
+        struct roster_member *r = roster_used(m->roster, i) ? roster_at(m->roster, i) : NULL;
+
+        if (r != NULL && address_equals(whom, &r->record.address))
+            r->closed_incarnation = r->record.incarnation;
+    }
+}
+
+bool membership_port_was_closed(const struct membership *m, const struct node_id *id)
+{
+    uint32_t member = roster_find(m->roster, id);
+    const struct roster_member *r = member != NO_MEMBER ? roster_at(m->roster, member) : NULL;
+
+    return r != NULL && r->closed_incarnation == r->record.incarnation;
+}
+
 void probe_unreachable(struct membership *m, const struct address *whom)
 {
+    note_closed_port(m, whom);
     if (is_current(m) && address_equals(whom, &roster_at(m->roster, m->probe.member)->record.address)) {
         gone(m, m->probe.member, true);
         return;

@@ -154,7 +154,8 @@ bool wait_for_late_node(const struct cluster *c, const struct node_id *id)
 {
     const struct record *r = outage_is_recent(c) ? membership_find(c->members, id, NULL) : NULL;
 
-    return r != NULL && r->state == MEMBER_DEAD && !notes_heard_since(c, r, roll_call_us(c));
+    return r != NULL && r->state == MEMBER_DEAD && !notes_heard_since(c, r, roll_call_us(c)) &&
+           !membership_port_was_closed(c->members, id);
 }
 
 bool wait_for_late_holder(const struct cluster *c, unsigned g)
