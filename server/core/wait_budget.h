@@ -6,6 +6,7 @@
  * Rules:
  * 1. A request that fails because its keys are unavailable charges the budget. The client's later requests
  *    then count their waits for unavailable keys from the moment at which that request began to wait.
+ *    A cache request that has waited for lost packets charges it, too.
  * 2. The budget is refilled when all that the client has sent is answered. A client that sends without a
  *    break gets it back when no request has failed for `cluster-forward-timeout`.
  * 3. Only waits for unavailable keys are limited. A wait for a busy node, a lease or an element is not.
