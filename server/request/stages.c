@@ -70,11 +70,18 @@ static void show_monitors(struct exec *x, const struct entry *e)
     monitor_executed(x, NULL, &line);
 }
 
+static inline void note_deletes(struct exec *x, const struct entry *e)
+{
+    if (x->server->standby != NULL && e->command != NULL && !(e->command->flags & CMD_READONLY))
+        hints_await_standby(x, e->command, &e->request);
+}
+
 /* Executes the handler, and tells those that observe all commands: monitors, hot keys and events. */
 static void run(struct exec *x, struct entry *e, unsigned modes)
 {
     struct hot_look look = {0};
 
+    note_deletes(x, e);
     if (x->session->dialect == DIALECT_RESP) {
         command_run_observed(x, e->command, &e->request, modes);
         return;
@@ -154,6 +161,14 @@ static enum verdict check_user(struct passage *p)
     return GO_ON;
 }
 
+/* Inside MULTI, the deletes that are queued already fail with this request. */
+static void hint_refused(struct exec *x, const struct entry *e)
+{
+    if ((x->session->modes & SESSION_MULTI) && e->command->asks != ASK_BY_QUEUE)
+        (void)hints_note(x, command_find(slice_of("exec")), &e->request);
+    (void)hints_note(x, e->command, &e->request);
+}
+
 /* Refuses requests while a script runs for too long, because they could see its unfinished changes. The
  * script's own request is allowed. If other nodes have already begun to execute a request, its client still
  * gets their reply. If this node has to execute a part of it, that part waits for the end of the script. */
@@ -172,6 +187,8 @@ static enum verdict refuse_busy(struct passage *p)
     if (elsewhere == ELSEWHERE_PARTLY &&
         exec_park_early(x, (span){0}, after(x->steady, (span){LOOK_MS}), "a-script"))
         return DONE;
+    if (c != NULL && (p->modes & SERVER_CLUSTER))
+        hint_refused(x, p->e);
     refused(p);
     counter_add(x->counters, scripts_busy_refused, 1);
     if (x->session->dialect == DIALECT_RESP) {
@@ -450,6 +467,7 @@ static inline __attribute__((always_inline)) bool is_simply_here(const struct ex
 /* In a cluster without further modes, nobody observes the request. */
 static inline void run_unobserved(struct exec *x, struct entry *e)
 {
+    note_deletes(x, e);
     if (x->session->dialect == DIALECT_RESP)
         command_run(x, e->command, &e->request);
     else

@@ -46,7 +46,7 @@ static void visit(struct walk *walk, const struct entry *e)
         walk->in_multi = true;
     } else if (c->handler == cmd_exec || c->handler == cmd_discard) {
         walk->in_multi = walk->skips = false;
-    } else if (c->handler == cmd_watch || (walk->in_multi && request_may_read(c))) {
+    } else if (c->handler == cmd_watch) {
         walk->skips = true;
     } else if (!walk->skips) {
         (void)hints_note_in(walk->x, walk->db, c, &e->request);

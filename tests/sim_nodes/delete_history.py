@@ -5,7 +5,7 @@ from history import OK, Violation
 
 OLD, FILL, LOCK = "old", "fill", "lock"
 IN_TIME = 1.7  # seconds after which a waiting delete no longer lets others go first, because it would time out
-NO_OUTAGE = "busy running", "OOM", "NOREPLICAS"  # a single Redis refuses a delete like this, too
+NO_OUTAGE = "OOM", "NOREPLICAS"  # a single Redis refuses a delete like this, too
 
 # `delete` has reached a node that is still alive. `later` is another client's lock that must stay, or None.
 # `read` has begun at least a second after that node could reach the key again.

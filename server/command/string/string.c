@@ -11,6 +11,7 @@
 #include "server/core/hooks.h"
 #include "server/command/admission/admission.h"
 #include "server/command/arguments.h"
+#include "server/command/delete_guard.h"
 #include "server/command/run.h"
 #include "server/command/handlers.h"
 #include "server/command/pieces.h"
@@ -308,6 +309,12 @@ void cmd_getdel(struct exec *x, struct request *rq)
     struct store_edit edit;
 
     exec_edit(x, rq, 1, &edit);
+    if (delete_spares(x, &edit)) {
+        protect_deleted(x, &edit, false);
+        store_edit_end(&edit);
+        reply_null(x);
+        return;
+    }
     if (refuse_typed(x, &edit))
         return;
     count_lookup(x, edit_shows(&edit), edit.expired);

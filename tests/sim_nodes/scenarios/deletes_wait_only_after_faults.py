@@ -33,10 +33,14 @@ def play(s):
         lambda: s.start(4), lambda: s.stop(4), lambda: s.stop(2), lambda: s.start(2))]
     assert max(waits) < EXTRA_WAIT / 2, waits
     s.until_voting()
-    lost = s.key_of(3)
+    lost, lock = s.key_of(3), s.key_of(3, "lock:")
     s.nodes.kill(3)
     sleep(0.8)
+    getdel = s.meanwhile(lambda: s.ask(1, "GETDEL", lock))
+    sleep(0.1)
+    taken = s.meanwhile(lambda: s.ask(2, "SET", lock, "me", "NX"))
     fill = s.meanwhile(lambda: s.ask(1, "SET", lost, "old") and now())
     s.pipeline(1, (["DEL", key] for key in KEYS))
     assert (wait := now() - fill()) < 3 * EXTRA_WAIT, wait
+    assert (getdel(), taken(), s.ask(1, "GET", lock)) == (None, "OK", "me")
     s.start(3)

@@ -3,8 +3,9 @@ import world
 from machine import sleep
 
 SETUP = {"options": {"keep": "kept:*", "maxmemory-policy": "volatile-lru"}, "workers": 2}
-REPEATED = ["DEL K", "UNLINK K {K}b", "INVALIDATE K", "DELEX K", "MULTI, INCR {K}b, DEL K, EXEC"]
-NOT_REPEATED = ["GETDEL K", "DELIFEQ K old", "MULTI, GET K, DEL K, EXEC", "MULTI, DEL K, DISCARD"]
+REPEATED = ["DEL K", "UNLINK K {K}b", "INVALIDATE K", "DELEX K", "MULTI, INCR {K}b, DEL K, EXEC", "GETDEL K",
+            "MULTI, GET K, DEL K, EXEC", "MULTI, GET {K}b, GETDEL K, EXEC"]
+NOT_REPEATED = ["DELIFEQ K old", "MULTI, DEL K, DISCARD"]
 
 
 def send(client, form, key):
@@ -33,6 +34,9 @@ def play(s):
         sleep(3)
         assert "CLUSTERDOWN" in send(watcher, "MULTI, DEL K, EXEC", watched)
         assert "CLUSTERDOWN" in s.error_of(1, "DEL", kept, lasting)
+        assert "CLUSTERDOWN" in s.error_of(1, "GETDEL", kept)
+        gone.append(far.pop())
+        assert "CLUSTERDOWN" in str(send(s.client(1), "MULTI, MGET a b c d, DEL K, EXEC", gone[-1]))
         for client, keys in (s.client(1), own), (s.client(1), far), (s.cluster_client(1), own):
             for form in REPEATED + NOT_REPEATED:
                 (gone if form in REPEATED else staying).append(key := keys.pop())

@@ -135,9 +135,16 @@ static bool says_unavailable(const struct session *s, struct slice reply)
     return begins_with(reply, s->dialect == DIALECT_RESP ? "-CLUSTERDOWN" : "SERVER_ERROR");
 }
 
+/* memcached's protocols have no error of their own for this. */
+static bool says_busy(struct slice reply)
+{
+    return begins_with(reply, "-BUSY ") ||
+           begins_with(reply, "-EXECABORT Transaction discarded because of: BUSY ");
+}
+
 bool ask_has_failed_there(const struct ask *a)
 {
-    return a->state == ASK_ANSWERED && says_unavailable(a->session, a->reply);
+    return a->state == ASK_ANSWERED && (says_unavailable(a->session, a->reply) || says_busy(a->reply));
 }
 
 /* Returns true if a cache request has waited for lost packets. Such waits would add up in a pipeline, even if

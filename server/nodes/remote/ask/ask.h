@@ -79,7 +79,7 @@ bool ask_share_answer(struct ask *ask, const struct ask *other, struct slice rep
 /* Drops the reply because it cannot be used. The ask is open again. */
 void ask_again(struct ask *ask);
 
-/* Returns true if the reply is the error with which another node ends the wait for an unavailable key. */
+/* Returns true if the other node has replied that the key is unavailable, or that a script keeps it busy. */
 bool ask_has_failed_there(const struct ask *ask);
 
 /* Returns true if the last call may have been executed, although its reply has not arrived. */

@@ -8,6 +8,7 @@
 #include "server/base/check.h"
 #include "server/base/log.h"
 #include "server/command/handlers.h"
+#include "server/journal/core/journal.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/queue.h"
 #include "server/nodes/remote/link/detour.h"
@@ -30,6 +31,8 @@ struct hint {
     struct hint *next, *prev;
     struct hints *all;
     struct delete_guard guard;
+    uint64_t term,
+        until; /* in hints->unconfirmed, as in struct withheld. `until` is 0 during the first turn */
     unsigned failures;
     bool was_late;    /* so the next attempt gets more time */
     bool invalidates; /* it repeats an INVALIDATE, which leaves a stale value */
@@ -50,6 +53,8 @@ struct hints {
     struct timer timer; /* must be the first member; see on_timer() */
     struct worker *worker;
     struct hint *waiting;
+    struct hint *unconfirmed; /* deletes that the standby may lack, oldest first. They are not counted yet */
+    bool lacks_unconfirmed;   /* there was no room for some */
     struct bin bins[GRANULES_DEFAULT], *filled;
     size_t bytes;
     unsigned sent;
@@ -70,11 +75,37 @@ static size_t size_for(size_t key_len)
     return sizeof(struct hint) + 1 + key_len;
 }
 
-static void end(struct hint *h)
+/* Returns NULL if the hints would then have more than `bytes_max`. */
+static struct hint *hint_new(const struct exec *x, int db, struct slice name, size_t bytes_max)
+{
+    struct hints *all = x->worker->links->hints;
+    struct hint *h;
+
+    if (all->bytes + size_for(name.len) > bytes_max || (h = malloc(size_for(name.len))) == NULL)
+        return NULL;
+    *h = (struct hint){.all = all, .guard.values_after = x->now, .len = (uint16_t)name.len};
+    h->id[0] = (uint8_t)db;
+    memcpy(h->id + 1, name.data, name.len);
+    all->bytes += size_for(name.len);
+    return h;
+}
+
+static void hint_free(struct hint *h)
 {
     h->all->bytes -= size_for(h->len);
-    atomic_fetch_sub_explicit(&h->all->worker->server->hints, 1, memory_order_relaxed);
     free(h);
+}
+
+static void count_stored(struct hint *h)
+{
+    atomic_fetch_add_explicit(&h->all->worker->server->hints, 1, memory_order_relaxed);
+    counter_add(&h->all->worker->counters, hints_stored, 1);
+}
+
+static void end(struct hint *h)
+{
+    atomic_fetch_sub_explicit(&h->all->worker->server->hints, 1, memory_order_relaxed);
+    hint_free(h);
 }
 
 static void report_drop(struct hints *all, const char *why)
@@ -302,11 +333,44 @@ static void look_for_freeze(struct hints *all)
     all->last_turn = now;
 }
 
+/* Forgets the deletes that the standby has confirmed. If their term has ended, it may serve the old values.
+ */
+static void settle_unconfirmed(struct hints *all)
+{
+    const struct server *server = all->worker->server;
+    /* Before the term is checked, because everything counts as committed once it has ended. */
+    uint64_t committed = journal_committed(server->journal), last = journal_last(server->journal);
+    uint64_t term = serving_term(&server->serving);
+    bool is_over = serving_is_over(&server->serving, term);
+
+    for (struct hint *h = all->unconfirmed->prev; h->until == 0 && last != 0; h = h->prev)
+        h->until = last;
+    for (struct hint *h; (h = all->unconfirmed) != NULL;) {
+        bool has_failed = h->term == term ? is_over : serving_is_over(&server->serving, h->term);
+
+        if (!has_failed && h->until > committed)
+            return;
+        DL_DELETE(all->unconfirmed, h);
+        if (!has_failed) {
+            hint_free(h);
+            continue;
+        }
+        count_stored(h);
+        enlist(h);
+        if (all->lacks_unconfirmed)
+            report_drop(all, "too many were waiting for the standby");
+        all->lacks_unconfirmed = false;
+    }
+    all->lacks_unconfirmed = false;
+}
+
 void hints_turn(struct hints *all)
 {
     struct worker *w = all->worker;
 
     look_for_freeze(all);
+    if (all->unconfirmed != NULL)
+        settle_unconfirmed(all);
     if (all->has_progress)
         hints_send(all);
     all->has_progress = false;
@@ -321,12 +385,7 @@ bool request_deletes(const struct command *c, const struct request *rq)
     if (c->writes == WRITES_DELETE)
         return command_flags(c, rq) & CMD_REPEATS;
     return (c->handler == cmd_invalidate && command_row(c, rq) == c) ||
-           (c->handler == cmd_delex && rq->argc == 2);
-}
-
-bool request_may_read(const struct command *c)
-{
-    return (c->flags & (CMD_READONLY | CMD_SHOWS | CMD_EXCLUSIVE)) || command_is_script(c);
+           ((c->handler == cmd_delex || c->handler == cmd_getdel) && rq->argc == 2);
 }
 
 /* With origins, a delete may also reach the database. With a volatile- policy, the holder looks at the TTL.
@@ -353,22 +412,14 @@ static instant arrival(const struct exec *x, struct hints *all)
     return is_before(all->froze, arrived) && since(arrived, all->woke).ms < BACKLOG_MS ? all->froze : arrived;
 }
 
-/* Returns NULL if the hints would then have more than `bytes_max`. */
-static struct hint *hint_new(const struct exec *x, int db, struct slice name, size_t bytes_max)
+static struct hint *hint_for_failure(const struct exec *x, int db, struct slice name, size_t bytes_max)
 {
-    struct hints *all = x->worker->links->hints;
-    struct hint *h;
+    struct hint *h = hint_new(x, db, name, bytes_max);
 
-    if (all->bytes + size_for(name.len) > bytes_max || (h = malloc(size_for(name.len))) == NULL)
-        return NULL;
-    *h = (struct hint){.all = all,
-                       .guard = {.locks_after = arrival(x, all), .values_after = x->now},
-                       .len = (uint16_t)name.len};
-    h->id[0] = (uint8_t)db;
-    memcpy(h->id + 1, name.data, name.len);
-    all->bytes += size_for(name.len);
-    atomic_fetch_add_explicit(&x->server->hints, 1, memory_order_relaxed);
-    counter_add(x->counters, hints_stored, 1);
+    if (h != NULL) {
+        h->guard.locks_after = arrival(x, h->all);
+        count_stored(h);
+    }
     return h;
 }
 
@@ -385,7 +436,7 @@ static void note_key(void *arg, struct slice name)
 
     if (!hints_cover(d->x->server, server_db(d->x->server, d->db), name))
         return;
-    if ((h = hint_new(d->x, d->db, name, BYTES_MAX)) == NULL) {
+    if ((h = hint_for_failure(d->x, d->db, name, BYTES_MAX)) == NULL) {
         report_drop(d->x->worker->links->hints, "too many are waiting");
         return;
     }
@@ -396,8 +447,32 @@ static void note_key(void *arg, struct slice name)
         enlist(h);
 }
 
+static void note_unconfirmed_key(void *arg, struct slice name)
+{
+    const struct failed_delete *d = arg;
+    const struct exec *x = d->x;
+    struct hints *all = x->worker->links->hints;
+    uint8_t db = server_db(x->server, d->db);
+    struct hint *h;
+
+    if (!hints_cover(x->server, db, name) || keys_holder(x->worker, db, name) != ROUTE_HERE)
+        return;
+    if ((h = hint_new(x, d->db, name, BYTES_MAX / 2)) == NULL) {
+        all->lacks_unconfirmed = true;
+        return;
+    }
+    /* The next client may take the lock within the same millisecond. */
+    h->guard.locks_after = after(x->guard != NULL ? x->guard->locks_after : x->now, (span){-1});
+    h->invalidates = d->invalidates;
+    h->term = x->worker->routes.term;
+    DL_APPEND(all->unconfirmed, h);
+}
+
+typedef void key_visitor(void *failed_delete, struct slice name);
+
 /* Only the client's node keeps hints, because it knows when the request has arrived. */
-bool hints_note_in(struct exec *x, int db, const struct command *c, const struct request *rq)
+static bool visit_request(struct exec *x, int db, const struct command *c, const struct request *rq,
+                          key_visitor *visit)
 {
     struct failed_delete d = {.x = x, .db = db, .invalidates = c->handler == cmd_invalidate};
 
@@ -405,22 +480,40 @@ bool hints_note_in(struct exec *x, int db, const struct command *c, const struct
         (x->worker->routes.routes->all_slots && !routes_of_several(x->worker->routes.routes)))
         return false;
     d.is_quiet = (c->flags & CMD_QUIET) && !x->session->binary && memcache_noreply(rq);
-    keys_each(x, c, rq, note_key, &d);
+    keys_each(x, c, rq, visit, &d);
     return d.is_noted;
 }
 
-bool hints_note(struct exec *x, const struct command *c, const struct request *rq)
+static bool visit_deletes(struct exec *x, const struct command *c, const struct request *rq,
+                          key_visitor *visit)
 {
     const struct transaction *t = x->session->transaction;
     bool is_noted = false;
 
-    if (c->asks != ASK_BY_QUEUE)
-        return hints_note_in(x, x->session->db, c, rq);
-    if (t == NULL || t->spoilt || t->watched.len > 0 || t->expected != NULL)
+    if (c->asks != ASK_BY_QUEUE && (t == NULL || !(x->session->modes & SESSION_MULTI)))
+        return visit_request(x, x->session->db, c, rq, visit);
+    if (t == NULL || t->watched.len > 0 || t->expected != NULL)
         return false;
-    for (const struct queued *q = t->first; q != NULL && !request_may_read(q->command); q = q->next)
-        is_noted |= hints_note_in(x, q->db, q->command, &q->request);
+    if (c->asks != ASK_BY_QUEUE)
+        return visit_request(x, t->db, c, rq, visit);
+    for (const struct queued *q = t->first; q != NULL && !t->spoilt; q = q->next)
+        is_noted |= visit_request(x, q->db, q->command, &q->request, visit);
     return is_noted;
+}
+
+bool hints_note_in(struct exec *x, int db, const struct command *c, const struct request *rq)
+{
+    return visit_request(x, db, c, rq, note_key);
+}
+
+bool hints_note(struct exec *x, const struct command *c, const struct request *rq)
+{
+    return visit_deletes(x, c, rq, note_key);
+}
+
+void hints_await_standby(struct exec *x, const struct command *c, const struct request *rq)
+{
+    (void)visit_deletes(x, c, rq, note_unconfirmed_key);
 }
 
 /* Most failed sets are fills after a miss, and there are many of them in an outage. They must not take the
@@ -429,7 +522,7 @@ void hints_drop_old_value(struct exec *x, struct slice name)
 {
     struct slice words[3] = {slice_of("delete"), name, slice_of("noreply")};
     struct hint *h =
-        hints_cover(x->server, x->db, name) ? hint_new(x, x->session->db, name, BYTES_MAX / 4) : NULL;
+        hints_cover(x->server, x->db, name) ? hint_for_failure(x, x->session->db, name, BYTES_MAX / 4) : NULL;
     struct call_options o = {.kind = PEER_REQUEST,
                              .dialect = PEER_TEXT,
                              .db = (uint8_t)x->session->db,
@@ -472,6 +565,10 @@ void hints_free(struct hints **hints)
             unlist(bin, h);
             drop(h, "this node stops");
         }
+    }
+    for (struct hint *h; (h = all->unconfirmed) != NULL;) {
+        DL_DELETE(all->unconfirmed, h);
+        hint_free(h);
     }
     CHECK(all->bytes == 0 && all->sent == 0);
     free(all);

@@ -9,7 +9,9 @@
  * 3. It spares unevictable items, locks that were taken after the delete arrived, and values that were stored
  *    after it failed (command/delete_guard.h). Older nodes would not, so they get no hints.
  * 4. A new hint replaces a waiting one for the same key, but never one that is under way.
- * 5. Each worker keeps at most 16 MB of hints, in memory. It counts and logs those that it drops. */
+ * 5. Each worker keeps at most 16 MB of hints, in memory. It counts and logs those that it drops.
+ * 6. A delete that this node has executed fails, too, if its term ends before the standby has confirmed it.
+ */
 #ifndef CORRAL_HINTS_H
 #define CORRAL_HINTS_H
 
@@ -26,11 +28,8 @@ void hints_turn(struct hints *hints);
 /* Sends the hints whose keys are served now. */
 void hints_send(struct hints *hints);
 
-/* Returns true if the request deletes its keys without a condition. GETDEL does not count, because its client
- * would try again to get the value. */
+/* Returns true if the request deletes its keys without a condition. */
 bool request_deletes(const struct command *command, const struct request *rq);
-/* For the same reason, the deletes of a transaction get no hints after such a request. */
-bool request_may_read(const struct command *command);
 /* Returns true if a failed delete of this key gets a hint. `db` is the store's number of the database. */
 bool hints_cover(const struct server *server, uint8_t db, struct slice name);
 
@@ -38,6 +37,8 @@ bool hints_cover(const struct server *server, uint8_t db, struct slice name);
 bool hints_note(struct exec *x, const struct command *command, const struct request *rq);
 /* The same for a request that belongs to this database, as clients number it. */
 bool hints_note_in(struct exec *x, int db, const struct command *command, const struct request *rq);
+/* Call it before a node with a standby executes a request or a whole transaction; see rule 6. */
+void hints_await_standby(struct exec *x, const struct command *command, const struct request *rq);
 /* Deletes the old value after a memcached `set` has failed. The first attempt is an ordinary delete, which
  * the client's next request cannot overtake. */
 void hints_drop_old_value(struct exec *x, struct slice name);

@@ -8,7 +8,6 @@
 #include "server/command/handlers.h"
 #include "server/core/state.h"
 #include "server/core/transaction.h"
-#include "server/nodes/remote/ask/hints.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/remote_misses.h"
 #include "server/nodes/remote/ask/script_text.h"
@@ -187,7 +186,7 @@ static void hint_lost_deletes(struct exec *x, struct gather *g)
 {
     const struct queued *q = x->session->transaction->first;
 
-    for (uint32_t at = 0; q != NULL && !request_may_read(q->command); q = q->next) {
+    for (uint32_t at = 0; q != NULL; q = q->next) {
         several_nodes_hint(x, g, q->command, &q->request, at);
         at += places_of(q->command, &q->request);
     }
