@@ -398,7 +398,8 @@ static enum take_result take_one_key(struct round *r, struct entry *e, const str
     uint16_t node = key_holder(r->x->worker, key, entry_key_slot(e, key));
     const struct forward *before = NULL;
 
-    if (node == ROUTE_NOBODY || (r->holds_scripts && command_is_script(e->command)))
+    r->has_script |= command_is_script(e->command);
+    if (node == ROUTE_NOBODY || (r->has_script && r->has_several))
         return ENDS_ROUND;
     if (node != ROUTE_HERE)
         return take_remote(r, e, key, kind, node);

@@ -9,7 +9,8 @@
  * 1. A round takes requests with one key; MGET, DEL and their relatives, of which each node gets one part;
  *    and plain transactions whose keys one node has (round_several.c). The first other request ends the
  *    round, because it could change the meaning of those behind it. So does a request that may wait for an
- *    element, and one that the user has no right to.
+ *    element, and one that the user has no right to. A script may push, or use keys that it does not
+ *    declare, so it never shares a round with transactions or requests with several keys.
  * 2. Requests for the same key keep their order, although the other node may not execute one of them at once,
  *    for example because the key is just moving. That node then leaves out the later ones, too
  *    (inbound/round_order.h), and they are sent again at the turn of the first one (round_turn.c). If the key
@@ -23,7 +24,7 @@
  *    The round goes on with other keys. At the turn of the first deferred request, those that need not wait
  *    any longer leave together. A push does not wait for pushes to other keys, or for the trims and TTLs of
  *    these keys, because a fan-out would then take a round trip for each key. PUBLISH has no key, so by
- *    rule 1 it waits for all earlier writes. A script waits for transactions and writes of several keys.
+ *    rule 1 it waits for all earlier writes.
  * 5. A round has at most BATCH_EXTENDED requests and ROUND_KEYS keys, and takes about 1 MB of input
  *    (net/window.h). Each node stops after ROUND_REPLY_BYTES of replies. If the clients use more than half of
  *    their memory, a round ends with its batch.

@@ -44,7 +44,8 @@ struct round {
     struct ask *deferred; /* shared by the deferred requests */
     bool runs, could_run; /* see rule 3: now, and when the round began */
     bool has_left_write;  /* for its turn at this node */
-    bool holds_scripts;   /* see rule 4 */
+    /* See rule 1: it has a script; it has a transaction or a request with several keys. */
+    bool has_script, has_several;
     unsigned targets_len;
     /* round_init() does not clear these: */
     struct target targets[ROUND_NODES];

@@ -44,7 +44,7 @@ static bool add_steps(struct round *r, const struct entry *e, bool *follows)
             return false;
         *follows |= before != NULL;
     }
-    r->holds_scripts |= (flags & CMD_WRITE) != 0;
+    r->has_several = true;
     return true;
 }
 
@@ -268,7 +268,7 @@ struct entry *round_take_several(struct round *r, struct entry *e)
 {
     /* In these modes, a stage may refuse the request before any node has executed a part, or has to see it.
      */
-    if ((r->modes & (SERVER_STANDBY | SERVER_DISK | SERVER_ORIGINS | SERVER_MONITORED)) ||
+    if ((r->modes & (SERVER_STANDBY | SERVER_DISK | SERVER_ORIGINS | SERVER_MONITORED)) || r->has_script ||
         (e == r->first && r->x->session->outcome != PARK_FRESH))
         return NULL;
     if (e->command->handler == cmd_multi)
@@ -283,7 +283,7 @@ bool round_resend_several(struct round *r, struct target *t, struct forward *f, 
     uint16_t node;
 
     if (f->kind == FORWARD_PART) {
-        if (!make_part(r, t, e, false, &p) ||
+        if (!make_part(r, t, e, false, &p) || (p.bundled && r->x->session->queue->resent_in_vain) ||
             !round_replace_ask(f, round_ask(r, t, p.bundled, e->command->flags)))
             return false;
         send_part(r, t, f, e, &p);

@@ -134,8 +134,12 @@ static void resume(struct exec *x, struct entry *e)
     struct queue *q = x->session->queue;
     const struct forward *f = &q->of[q->at];
 
-    if (q->resumed_at == f->ends || f->steps_end == 0 || !(f->is_deferred || is_left_out(q)))
+    if (f->steps_end == 0 || !(f->is_deferred || is_left_out(q)))
         return;
+    if (q->resumed_at == f->ends) {
+        q->resent_in_vain = true;
+        return;
+    }
     q->resumed_at = f->ends;
     if (q->of[q->len - 1].ends != f->ends && queue_is_plain_if_permitted(x, 0) &&
         !session_waits_no_more(x->session))

@@ -70,6 +70,27 @@ def jobs_follow_their_data(s):
             assert [client.receive() for _ in range(len(store + announce) + 1)][-1] == client("DEL", queue) == 1
 
 
+def scripts_keep_their_place(s):
+    """Each script is new, and writes a key that it does not declare."""
+    for node in 1, 2, 3:
+        key = s.key_of(node, "undeclared:")
+        read, script = ["MGET", key, key], ["EVAL", "return redis.call('INCR', '%s')" % key, 1, s.key_of(node % 3 + 1)]
+        assert s.client(1).pipeline([read, script, read]) == [[None, None], 1, ["1", "1"]]
+
+
+def parts_are_not_resent_in_vain(s):
+    """A node leaves out the bundled requests for a slot while the joint node has one of its keys."""
+    joint = s.joint_node()
+    entry, home = (node for node in (1, 2, 3) if node != joint)
+    key, client = "page:{%s}" % s.key_of(home), s.client(entry)
+    client("SET", key, "v")
+    assert client("MSETNX", "lent:" + key, 1, s.key_of(joint, "lent:"), 1) == 1
+    before = s.info(entry, "cluster_gather_calls")
+    assert client.pipeline([["MGET", key, key]] * COUNT) == [["v", "v"]] * COUNT
+    calls = s.info(entry, "cluster_gather_calls") - before
+    assert calls <= 3 * COUNT, calls
+
+
 def refused_requests_change_nothing(s, client):
     key, secret = s.key_of(2, "plain:refused:"), s.key_of(3, "secret:")
     for requests in ([["MSET", key, 1, secret, 1]], [["MULTI"], ["SET", key, 1], ["GET"], ["EXEC"]],
@@ -104,3 +125,5 @@ def play(s):
     large_values_between_waits(s)
     jobs_follow_their_data(s)
     replies_stay_bounded(s)
+    scripts_keep_their_place(s)
+    parts_are_not_resent_in_vain(s)
