@@ -122,6 +122,11 @@ const char *advice_text(const struct advice_kind *kind, char text[ADVICE_TEXT_MA
                  kind->has_rule ? "Name their timeout"
                                 : "Add 'no' to herd-protect. For copies, name their timeout instead",
                  kind->rule);
+    else if (c.reason == ADVICE_LOCK)
+        snprintf(text, ADVICE_TEXT_MAX,
+                 "clients seem to lock %s while they load it. Values refused after a delete: %llu. If all "
+                 "processes share the lock: corral protect --lock own '%s'",
+                 glob, n, kind->rule);
     else if (c.reason == ADVICE_DELETED)
         snprintf(text, ADVICE_TEXT_MAX,
                  "without a rule, readers of %s do not wait after a delete. Herds that reached the database: "
@@ -150,6 +155,8 @@ static bool is_followed(const struct herd_rule *rule, const struct advice_kind *
 {
     struct advice_cause c = kind->cause;
 
+    if (c.reason == ADVICE_LOCK)
+        return rule == NULL || rule->lock != RULE_LOCK_AUTO;
     if (rule == NULL || (c.reason != ADVICE_SLOW && c.reason != ADVICE_CONNECTIONS))
         return rule != NULL;
     if (c.reason == ADVICE_CONNECTIONS)

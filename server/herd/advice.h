@@ -18,6 +18,7 @@ struct advice_cause {
         ADVICE_CONNECTIONS,
         ADVICE_IN_VAIN,
         ADVICE_DELETED,
+        ADVICE_LOCK,
         ADVICE_TIMEOUTS
     } reason;
     uint32_t took_ms, max_wait_ms; /* of the latest load, and how long its readers might wait */

@@ -48,7 +48,16 @@ enum {
     MARGIN_MS = 10,             /* added to leases for delays in the network and in both schedulers */
 };
 
-enum flag { FILLED = 1, RARELY = 2, LOOKS_TWICE = 4, IN_VAIN = 8, NEVER = 16, POOLED = 32, MEASURED = 64 };
+enum flag {
+    FILLED = 1,
+    RARELY = 2,
+    LOOKS_TWICE = 4,
+    IN_VAIN = 8,
+    NEVER = 16,
+    POOLED = 32,
+    MEASURED = 64,
+    TAGGED = 128
+};
 
 struct row {
     _Atomic uint32_t tag; /* from the hash of the prefix; 0: free */
@@ -63,6 +72,7 @@ struct row {
     instant period;
     uint32_t twice, vain;
     uint32_t strays;
+    bool tagged;
     instant strayed_at, slowest_at;
     instant vain_at; /* when a wait in vain was last counted */
     uint64_t noted;  /* the value of stripe.notes at the last update */
@@ -145,7 +155,7 @@ struct fill_profile fill_profiles_of(const struct fill_profiles *h, struct prefi
     uint32_t busy_ms = atomic_load_explicit(&all->busy_ms, memory_order_relaxed);
 
     /* If clients rarely fill keys without a prefix, there is no need to follow each of them. */
-    if ((flags & ~(uint32_t)MEASURED) == 0)
+    if ((flags & ~(uint32_t)(MEASURED | TAGGED)) == 0)
         flags |= atomic_load_explicit(&all->flags, memory_order_relaxed) & RARELY;
     if (!(flags & FILLED) && atomic_load_explicit(&h->tries, memory_order_relaxed) <= 0)
         flags |= IN_VAIN;
@@ -158,6 +168,7 @@ struct fill_profile fill_profiles_of(const struct fill_profiles *h, struct prefi
         .lock = own_lock_of(atomic_load_explicit(&all->lock, memory_order_relaxed), steady),
         .young = atomic_load_explicit(&all->seen, memory_order_relaxed) < MANY,
         .pooled = atomic_load_explicit(&all->flags, memory_order_relaxed) & POOLED,
+        .tagged = atomic_load_explicit(&all->flags, memory_order_relaxed) & TAGGED,
         .slowest_ms = atomic_load_explicit(&all->slowest_ms, memory_order_relaxed),
         .measured = flags & MEASURED,
         .busy = busy_ms != 0 && (uint32_t)steady.ms - busy_ms < MAX_WAIT_MS,
@@ -252,7 +263,7 @@ static uint32_t end(struct row *r, struct stripe *s)
         r->young[0] /= 2;
         r->young[1] /= 2;
     }
-    flags |= judge(r);
+    flags |= judge(r) | (r->tagged ? TAGGED : 0);
     if ((flags & FILLED) || r->vain > 0)
         flags |= MEASURED;
     if (r->vain >= (flags & FILLED ? VAIN_SURE : VAIN_UNKNOWN))
@@ -301,6 +312,27 @@ void fill_profiles_sent(struct fill_profiles *h, struct prefix prefix, bool repe
     note_sent(h, prefix, repeats, steady);
     if (prefix.none)
         note_sent(h, prefix_none(), repeats, steady);
+}
+
+static void note_moved(struct fill_profiles *h, struct prefix prefix, unsigned misses)
+{
+    struct stripe *s;
+    struct row *r = begin(h, prefix, &s);
+
+    for (; misses > 0; misses--) {
+        uint32_t *latest = r->young[0] > 0 ? &r->young[0] : r->young[1] > 0 ? &r->young[1] : &r->sent;
+
+        *latest -= *latest > 0;
+    }
+    r->repeats = 0;
+    end(r, s);
+}
+
+void fill_profiles_moved(struct fill_profiles *h, struct prefix prefix, unsigned misses)
+{
+    note_moved(h, prefix, misses);
+    if (prefix.none)
+        note_moved(h, prefix_none(), misses);
 }
 
 static uint32_t limited_by(uint32_t ms, uint32_t other_ms)
@@ -379,6 +411,7 @@ static void note_filled(struct fill_profiles *h, struct prefix prefix, const str
     if (v->answers > 0 && r->filled < FEW && atomic_load_explicit(&h->tries, memory_order_relaxed) < TRIES)
         atomic_fetch_add_explicit(&h->tries, 1, memory_order_relaxed);
     r->filled += v->answers;
+    r->tagged |= v->tagged;
     if (v->gains || r->vain >= VAIN_SURE)
         r->vain -= r->vain > 0;
     if (v->looked_twice && r->twice < TWICE_MOST)

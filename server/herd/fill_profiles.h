@@ -37,6 +37,7 @@ struct fill_profile {
     bool in_vain;
     bool
         looks_twice; /* the same, but over the same connection, so that the node recognises the second read */
+    bool tagged;     /* values have come with tags */
     bool young;      /* too few values have come to rule out a pool */
     bool pooled;     /* values often come over another connection than their miss */
     bool measured; /* `took_ms` comes from several loads, or from one for which clients have waited in vain */
@@ -65,6 +66,8 @@ void fill_profiles_took(struct fill_profiles *fill_profiles, struct prefix prefi
 /* Call this when a client was sent to load a key. For `repeats`, see fetching_miss. */
 void fill_profiles_sent(struct fill_profiles *fill_profiles, struct prefix prefix, bool repeats,
                         instant steady);
+/* Takes back so many of these misses, because their values will go to another node. */
+void fill_profiles_moved(struct fill_profiles *fill_profiles, struct prefix prefix, unsigned misses);
 /* Call this when the value of such a key has come. */
 struct fetching_value;
 void fill_profiles_filled(struct fill_profiles *fill_profiles, struct prefix prefix,

@@ -47,7 +47,7 @@ bool known_find(const struct exec *x, const struct key *key, struct known *k)
     k->prefix = herd_prefix(x, name);
     k->fill_profile = fill_profiles_of(x->server->herd->fill_profiles, k->prefix, x->steady);
     if (k->rule != NULL && k->rule->lock != RULE_LOCK_AUTO)
-        k->fill_profile.lock = k->rule->lock == RULE_LOCK_OWN ? OWN_LOCK_EXCLUDES : OWN_LOCK_NONE;
+        k->fill_profile.lock = k->rule->lock == RULE_LOCK_OWN ? OWN_LOCK_NAMED : OWN_LOCK_NONE;
     k->fill_profile.pooled |= k->rule != NULL && k->rule->has_pool;
     return true;
 }

@@ -91,6 +91,7 @@ static bool take_miss(struct exec *x, const struct key *key, struct fetching_by 
         by->own = miss->old_at.ms != 0 ? OWN_MIXED : OWN_FRESH;
     by->clears = by->own == OWN_FRESH && miss->when == miss->cleared && miss->cleared != 0 &&
                  !fetching_was_dropped(by, miss->drops);
+    by->missed_twice = miss->streak > 1;
     by->own_age = since(by->now, miss->at);
     by->old_age = since(by->now, miss->old_at);
     by->own_dropped = fetching_was_dropped(by, miss->drops);
@@ -203,6 +204,7 @@ enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, str
     /* max-age promises more than a guess can keep, and it stores a doubtful value anyway */
     by.trusts = !by.limited && (k.rule != NULL || !x->session->is_pooled);
     by.replaces = edit->found && !is_there;
+    by.partial = how == PROTECT_PART;
     by.waiting = waiters_count(h->waiters, by.key, edit->key.db);
     is_shared = by.pooled || pools_marks(h->fetching->pools, by.client) != 0;
     v = fetching_stored(h->fetching, &by, value != NULL ? value->head : (struct slice){0});
@@ -242,6 +244,8 @@ enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, str
         fill_profiles_note_sign(h->fill_profiles, k.prefix, &v, by.now);
     if (accepts)
         return PROTECT_IN_TIME;
+    if (v.old && is_shared && by.lock == OWN_LOCK_EXCLUDES)
+        advice_note(&h->advice, herd_name(edit), (struct advice_cause){.reason = ADVICE_LOCK});
     refuse(x, edit, &v, own);
     return v.late ? PROTECT_LATE : PROTECT_LATE_UNSAID;
 }

@@ -94,7 +94,7 @@ static bool may_hold_lock(const struct exec *x, const struct fetching_by *by)
     struct miss own;
 
     if (by->lock != OWN_LOCK_REREADS)
-        return by->lock == OWN_LOCK_EXCLUDES;
+        return by->lock != OWN_LOCK_NONE;
     return open_misses_get(x->worker, by->key, by->client, &own) && own.streak > 0 &&
            since(by->now, own.at).ms < by->most.ms;
 }
@@ -376,13 +376,13 @@ static bool is_unlikely_load(const struct exec *x, const struct known *k)
 
 /* The key may still be invalidated before its value comes. Kinds that are rarely stored would flood the
  * table, so their misses are forgotten at once. But after an invalidation, only the table can tell a new
- * value from an old one. */
+ * value from an old one, and tags announce invalidations. */
 static void note_unlikely_load(struct exec *x, const struct key *key, const struct known *k)
 {
     struct fetching *f = x->server->herd->fetching;
     struct forgotten_load load = {.until = forgotten_deadline(f->forgotten, x->steady),
                                   .drops = (uint32_t)store_last_drop(x->store)};
-    bool counts = x->scripted || store_has_drops(x->store) ||
+    bool counts = x->scripted || k->fill_profile.tagged || store_has_drops(x->store) ||
                   forgotten_find(f->forgotten, key->hash, false, x->steady).is_deleted;
 
     if (counts || fetching_knows(f, key->hash)) {

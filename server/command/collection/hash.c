@@ -28,15 +28,22 @@ static bool has_pairs(const struct writing *w, const struct request *rq)
     return true;
 }
 
-static bool only_adds_fields(const struct writing *w, const struct request *rq)
+static uint64_t count_overwritten(const struct writing *w, const struct request *rq)
 {
-    struct slice value;
+    uint64_t count = 0;
 
-    for (uint32_t i = 2; i < rq->argc; i += 2) {
-        if (writing_find(w, rq->argv[i], &value))
-            return false;
-    }
-    return true;
+    for (uint32_t i = 2; i < rq->argc; i += 2)
+        count += writing_find(w, rq->argv[i], NULL);
+    return count;
+}
+
+/* Returns true if the request may bring a whole copy, and not just some of its fields. */
+static bool is_whole(const struct exec *x, const struct request *rq, const struct writing *w)
+{
+    if (rq->argc == 4)
+        return false;
+    return w->image == NULL ||
+           (protect_has_rule(x, rq->argv[1]) && count_overwritten(w, rq) * 2 > collection_count(w->image));
 }
 
 /* Returns true if the client missed the key, but fills it too late (see protect.h). Then the edit has ended,
@@ -44,19 +51,19 @@ static bool only_adds_fields(const struct writing *w, const struct request *rq)
  * other reply. Many programs fill a hash field by field. */
 static bool refuse_if_late(struct exec *x, const struct request *rq, struct writing *w)
 {
-    bool part = rq->argc == 4 || w->image != NULL, refreshes;
+    bool refreshes;
 
     if (!protect_may_be_late(x, &w->edit.key))
         return false;
     refreshes = w->image != NULL && refresh_runs(x, &w->edit);
     if (refreshes && rq->argc - 2 <= collection_count(w->image))
         return false; /* at most half of the fields, so it is a change and not the new copy */
-    if (w->image != NULL && only_adds_fields(w, rq) && reload_is_rest_of_fill(x, &w->edit.key)) {
+    if (w->image != NULL && count_overwritten(w, rq) == 0 && reload_is_rest_of_fill(x, &w->edit.key)) {
         w->edit.announced = true;
         return false;
     }
-    if (protect_came_slow(x, &w->edit, NULL, has_pairs(w, rq), part ? PROTECT_PART : PROTECT_WHOLE) !=
-        PROTECT_IN_TIME) {
+    if (protect_came_slow(x, &w->edit, NULL, has_pairs(w, rq),
+                          is_whole(x, rq, w) ? PROTECT_WHOLE : PROTECT_PART) != PROTECT_IN_TIME) {
         store_edit_end(&w->edit);
         return true;
     }

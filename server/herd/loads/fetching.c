@@ -466,7 +466,7 @@ static bool is_answered_behind_lock(const struct fetching *f, const struct row *
 {
     if (!r->answered || by->lock == OWN_LOCK_NONE || by->refreshes)
         return false;
-    return by->lock == OWN_LOCK_EXCLUDES || (!by->pooled && pools_marks(f->pools, by->client) == 0);
+    return by->lock == OWN_LOCK_NAMED || (!by->pooled && pools_marks(f->pools, by->client) == 0);
 }
 
 /* Call this when a waiting request gets a miss. Returns true if the only loader is overdue, and no other
@@ -491,8 +491,10 @@ enum fetching_answer fetching_missed(struct fetching *f, const struct fetching_b
         return FETCH_SENT;
     }
     if (is_answered_behind_lock(f, r, by)) {
-        r->more = r->len = 0;
-        r->written_off = true;
+        r->lock_passed = true;
+        r->written_off = by->lock == OWN_LOCK_NAMED;
+        if (r->written_off)
+            r->more = r->len = 0;
         add(r, by, miss);
         return FETCH_SENT;
     }
@@ -708,8 +710,10 @@ static enum lock_sign sign_of(const struct fetching *f, const struct row *r, con
         return SIGN_SERIAL_VALUE;
     if (v->old || v->late)
         return is_shared || v->late ? SIGN_OLD_VALUE : SIGN_NONE;
+    if (r->lock_passed || r->written_off) /* the number of fetches is not that of this load */
+        return SIGN_NONE;
     if (v->spare == 0)
-        return r->written_off || (by->own != OWN_FRESH && !by->pooled) ? SIGN_NONE : SIGN_ONE_MISS;
+        return by->own != OWN_FRESH && !by->pooled ? SIGN_NONE : SIGN_ONE_MISS;
     if (r->refreshes || by->replaces)
         return SIGN_NONE;
     return v->spare == 1 && !is_shared && was_sent_twice(r, row_find_sent(r, by->client)) ? SIGN_REREAD
@@ -731,10 +735,11 @@ struct fetching_value fetching_stored(struct fetching *f, const struct fetching_
     v.took.ms = row_age(r->missed_ms, by->now);
     v.last_miss = r->last_miss;
     v.spare = row_fetches(r) - 1;
+    v.tagged = by->tagged;
     v.reread = r->asked_again;
     v.sign = sign_of(f, r, by, &v);
-    if (v.sign == SIGN_SECOND_VALUE && r->written_off && value.data != NULL) { /* so there was no lock */
-        v.refused = true;
+    if (v.sign == SIGN_SECOND_VALUE && (r->lock_passed || r->written_off) && value.data != NULL) {
+        v.refused = true; /* there was no lock after all */
         v.harmless = false;
     }
     measure(r, by,
@@ -743,7 +748,8 @@ struct fetching_value fetching_stored(struct fetching *f, const struct fetching_
             &v);
     r->misses = r->refreshes = false;
     r->answered = true;
-    r->written_off &= v.sign != SIGN_SECOND_VALUE;
+    if (v.sign == SIGN_SECOND_VALUE)
+        r->lock_passed = r->written_off = false;
     r->counted = r->unfilled = 0;
     end_fetch(r, own < 0 ? 0 : (unsigned)own,
               by->copies && (by->pooled || pools_marks(f->pools, by->client) != 0));

@@ -79,14 +79,16 @@ struct fetching_by {
     bool pooled;   /* values of this kind often come over another connection than their miss */
     bool young;    /* too few of them have come to rule that out */
     bool replaces; /* for a value: the key has a different one */
+    bool partial;  /* for a value: it may be only some fields of a hash */
     bool reuses;   /* for a miss: the connection has missed this key before, and has not stored it since */
     enum own_lock lock;
     enum fetching_own own;
-    bool clears;      /* OWN_FRESH, but this transaction has deleted the key before it stores it */
-    span own_age;     /* the time since the last of these misses */
-    span old_age;     /* for OWN_MIXED: the time since its last miss before the change */
-    bool own_dropped; /* the key was dropped with a group since the first of these misses */
-    bool copies;      /* somebody has said that such values can be loaded again */
+    bool missed_twice; /* at least two of these misses came after the connection's last value */
+    bool clears;       /* OWN_FRESH, but this transaction has deleted the key before it stores it */
+    span own_age;      /* the time since the last of these misses */
+    span old_age;      /* for OWN_MIXED: the time since its last miss before the change */
+    bool own_dropped;  /* the key was dropped with a group since the first of these misses */
+    bool copies;       /* somebody has said that such values can be loaded again */
     /* Values of a mixed key are not refused, because the caller lets them live only briefly. */
     bool limited;
     uint64_t drops;    /* the number of the last drop of any group of keys (groups/groups.h) */
@@ -185,6 +187,7 @@ struct fetching_value {
      * nearly the same time. If one comes later, its client has probably not asked for the key at all. */
     unsigned answers;
     bool teaches; /* the load is a sample, or it was unusual */
+    bool tagged;  /* see fetching_by */
     bool old;     /* the value may be older than a delete */
     bool refused; /* the value must not be stored, because it may be an old copy */
     bool late;    /* the same, and its connection has only missed the key before the change */

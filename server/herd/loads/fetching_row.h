@@ -47,7 +47,8 @@ struct row {
     bool copies : 1;      /* see fetching_by */
     uint8_t values : 4;   /* how many have come since the first round began */
     bool answered : 1;    /* a value has come since the last miss, not counting that of a reload */
-    bool written_off : 1; /* earlier fetches no longer count, because the application has a lock */
+    bool written_off : 1; /* earlier fetches no longer count, because the rule names a lock */
+    bool lock_passed : 1; /* if the application has a lock, its holder has got it after the last delete */
     uint8_t unfilled : 2; /* how many clients in a row have stored no value although they were sent */
     bool reloads : 1;     /* one of the fetches may be a reload, see reload.h */
     struct stale_guard stale;

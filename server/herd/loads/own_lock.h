@@ -1,11 +1,12 @@
 /* own_lock.h - notices that an application prevents stampedes with a lock of its own.
  *
  * Such a client misses the key, takes the lock, and reads the key again. It loads the value only after a
- * second miss. So most misses bring no value, and must not count as loads that a delete overtakes. And the
- * holder of the lock must not wait, because no other client can load the key.
+ * second miss. So most misses bring no value, although they look like loads that a delete can overtake. And
+ * the holder of the lock must not wait, because no other client can load the key.
  *
- * The sign of a lock is a load whose other misses bring no value. A wrong guess could let a stale set in, so
- * the sign counts only when these values are overdue, and a single one of them ends the guess for long. */
+ * The sign of a lock is a load whose other misses bring no value. It counts only when these values are
+ * overdue, and a single one of them ends the guess for long. The guess may still be wrong, so it only excuses
+ * the earlier misses of a connection that serves one thread. Pools and shared connections need `lock own`. */
 #ifndef CORRAL_OWN_LOCK_H
 #define CORRAL_OWN_LOCK_H
 
@@ -18,6 +19,7 @@ enum own_lock {
     /* A loader reads twice over its own connection. The lock may be local to its process, so others wait. */
     OWN_LOCK_REREADS,
     OWN_LOCK_EXCLUDES, /* many clients miss a key, and only one stores it. No reader waits */
+    OWN_LOCK_NAMED,    /* the same, and the rule says so. One value ends all loads of the key */
 };
 
 /* What a value shows. */

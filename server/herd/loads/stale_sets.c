@@ -51,7 +51,7 @@ static void overtake(struct row *r, const struct fetching_by *by, unsigned count
     struct stale_guard *g = &r->stale;
 
     CHECK(count <= row_fetches(r));
-    r->misses = r->refreshes = false;
+    r->misses = r->refreshes = r->lock_passed = false;
     r->counted = 0;
     /* An ordinary delete does not say that later values are copies, too. */
     if (!copies && g->copies && g->old > 0)
@@ -87,6 +87,7 @@ static unsigned dropped_since(const struct row *r, const struct fetching_by *by)
 void stale_catch_up(struct row *r, const struct fetching_by *by, uint16_t flushes)
 {
     struct stale_guard *g = &r->stale;
+    int64_t idle_ms = since(by->now, r->last_miss).ms;
     unsigned dropped;
 
     if (g->flushes != flushes)
@@ -100,13 +101,16 @@ void stale_catch_up(struct row *r, const struct fetching_by *by, uint16_t flushe
         if ((dropped = dropped_since(r, by)) > (g->copies ? g->old : 0))
             overtake(r, by, dropped, true, false);
         g->dropped = (uint32_t)by->dropped;
+        r->lock_passed = false;
     }
     if (g->old > 0 && row_age(g->old_ms, by->now) >= stale_horizon(r, by).ms) {
         g->old = g->equal = 0;
         g->mixed = g->refuses = false;
     }
-    /* If a writer was taken for a loader, the real value comes about as soon as usual. */
-    if (row_fetches(r) == 0 && since(by->now, r->last_miss).ms >= by->late.ms + g->took_ms)
+    /* If a writer was taken for a loader, the real value comes about as soon as usual. But without a
+     * reload, nothing could undo the write, so even a slow one must not. */
+    if (row_fetches(r) == 0 && idle_ms >= by->late.ms + g->took_ms &&
+        (!g->reload_differs || idle_ms >= by->longest.ms))
         g->unsure = false;
 }
 
@@ -188,6 +192,14 @@ static bool may_be_pooled(const struct stale_guard *g, const struct fetching_by 
            (g->reuses == REUSES_SURE || (by->young && (g->reuses > 0 || g->old >= HERD_LEAST)));
 }
 
+/* Returns true if the value comes from a single thread that has read the key again behind a lock. */
+static bool is_from_lock_holder(const struct row *r, const struct fetching_by *by, unsigned marks)
+{
+    if (marks != 0 || by->pooled || r->stale.strayed || !by->trusts || by->lock == OWN_LOCK_NONE)
+        return false;
+    return r->lock_passed && !r->answered && by->missed_twice && by->own != OWN_OLD;
+}
+
 static bool serves_many(unsigned marks, const struct fetching_by *by)
 {
     return (marks & POOLS_SHARED) || (marks != 0 && by->pooled);
@@ -223,15 +235,16 @@ static struct fetching_value judge_fill(struct pools *p, struct row *r, const st
 
     note_took(r, by);
     v.strayed = by->own == OWN_NONE ? own < 0 || !r->sent[own].fresh : by->own == OWN_UNKNOWN && own < 0;
-    v.strayed |=
-        by->own == OWN_OLD && r->written_off && g->old == 0 && !r->answered; /* not the lock's holder */
+    v.strayed |= by->own == OWN_OLD && r->lock_passed && !r->answered; /* not the lock's holder */
     /* In a pool, the miss of this connection was probably another thread's. So only the key counts. */
     is_mixed = by->own == OWN_MIXED && !by->pooled && judge_mixed(r, by, marks);
     is_fresh = own >= 0 && take_sent(p, r, by, own);
     if (by->own != OWN_UNKNOWN && by->own != OWN_NONE && !by->own_dropped)
         is_fresh = by->own != OWN_OLD && !is_mixed;
 
-    if (!is_fresh || !by->trusts || (by->own != OWN_UNKNOWN && may_be_pooled(g, by, marks)))
+    if (is_from_lock_holder(r, by, marks))
+        g->guessed = true;
+    else if (!is_fresh || !by->trusts || (by->own != OWN_UNKNOWN && may_be_pooled(g, by, marks)))
         v.old = (is_mixed && g->old == 0) || judge_by_key(g, value);
     v.late = by->own == OWN_OLD && (v.old || !by->pooled);
     if (by->own == OWN_FRESH && marks == 0 && !by->pooled)
@@ -245,7 +258,9 @@ static struct fetching_value judge_fill(struct pools *p, struct row *r, const st
     g->refuses &= v.refused;
     g->replaced |= by->replaces && g->storer != 0;
     g->strayed |= v.strayed;
-    g->unsure |= by->own != OWN_UNKNOWN && value.data != NULL && (v.strayed || serves_many(marks, by));
+    g->reload_differs |= r->reloads && by->replaces;
+    g->unsure |= by->own != OWN_UNKNOWN && (value.data != NULL || g->reload_differs) &&
+                 (v.strayed || serves_many(marks, by));
     g->storer = pools_client(by->client);
     return v;
 }
@@ -281,7 +296,7 @@ struct fetching_value stale_judge(struct pools *p, struct row *r, const struct f
         return v;
     if (row_fetches(r) > 0)
         return judge_fill(p, r, by, value);
-    if (by->own != OWN_UNKNOWN && is_surplus(p, r, by)) {
+    if (by->own != OWN_UNKNOWN && !by->partial && is_surplus(p, r, by)) {
         v.surplus = v.refused = true;
         v.hides_write = r->stale.replaced;
         r->stale.unsure = false;

@@ -57,9 +57,10 @@ struct stale_guard {
     bool guessed : 1;  /* a value counted as new by the guess above */
     bool unsure : 1;   /* a value that has ended a fetch may have been a writer's */
     bool replaced : 1; /* and a later one has replaced it */
-    bool lacks_drops : 1; /* the fetches began before this node joined, so any tag may have been dropped */
-    uint16_t old;         /* how many fetches the last delete has overtaken */
-    uint16_t flushes;     /* the lower half of fetching->flushes when the row was last looked at */
+    bool reload_differs : 1; /* a value that was taken for a reload has changed the key */
+    bool lacks_drops : 1;    /* the fetches began before this node joined, so any tag may have been dropped */
+    uint16_t old;            /* how many fetches the last delete has overtaken */
+    uint16_t flushes;        /* the lower half of fetching->flushes when the row was last looked at */
 };
 struct row;
 

@@ -74,6 +74,7 @@ static void guard_fields(struct codec *c, struct stale_guard *g)
     g->guessed = u8(c, g->guessed);
     g->unsure = u8(c, g->unsure);
     g->replaced = u8(c, g->replaced);
+    g->reload_differs = u8(c, g->reload_differs);
     g->lacks_drops = u8(c, g->lacks_drops);
 }
 
@@ -90,6 +91,10 @@ static void row_fields(struct codec *c, struct row *r)
     r->refreshes = u8(c, r->refreshes);
     r->pooled = u8(c, r->pooled);
     r->copies = u8(c, r->copies);
+    r->answered = u8(c, r->answered);
+    r->written_off = u8(c, r->written_off);
+    r->lock_passed = u8(c, r->lock_passed);
+    r->reloads = u8(c, r->reloads);
     guard_fields(c, &r->stale);
     r->len = number(c, r->len, 1) & 15;
     c->failed |= r->len > ROW_SENT || (r->len == 0 && r->more > 0);

@@ -117,8 +117,12 @@ static void give_row(const struct departure *d)
                              .most = longest};
     struct load_entry entry = {.kind = LOAD_ROW};
 
-    if (fetching_extract(d->fetching, &by, &entry.row))
-        put(d, &entry);
+    if (!fetching_extract(d->fetching, &by, &entry.row))
+        return;
+    put(d, &entry);
+    if (entry.row.owed > 0)
+        fill_profiles_moved(d->worker->server->herd->fill_profiles,
+                            herd_prefix(&d->worker->exec, key_slice(d->key)), entry.row.owed);
 }
 
 static void give_miss(void *arg, const struct miss *miss)

@@ -1,6 +1,7 @@
-"""An application that locks a key and reads it again, like dogpile.cache, does not stall. No stale set stays."""
+"""An application that locks a key and reads it again, like dogpile.cache, does not stall. With deletes, pools and shared
+connections need `lock own` for this. No stale set stays."""
 from machine import now, sleep
-from scenarios.common.herds import Multiplexed, Pool, new_key
+from scenarios.common.herds import Multiplexed, Pool, advice, new_key
 
 SETUP = {"nodes": 2, "workers": 2, "options": {"herd-protect": "named* lock own; *"}}
 LOAD, READERS = 0.3, 10
@@ -37,7 +38,8 @@ class Site:
 
     def stampede(self, edits):
         """Returns the number of queries, and the time of the slowest page."""
-        self.edit()
+        if edits > 0:
+            self.edit()
         self.queries, self.caches = 0, self.caches[-1:] + self.caches[:-1]
         results = [self.s.meanwhile(lambda reader=reader: self.read(*reader)) for reader in enumerate(self.caches)]
         if edits == 2:
@@ -60,15 +62,41 @@ def loses_its_lock(s, site):
     assert s.ask(1, "GETRANGE", key, 0, -1) != "old", key
 
 
+def only_seems_to_lock(s, kind, cache):
+    """Many misses find no row. A slow load must still not pass for the one after the delete."""
+    key = new_key(s, "first-" + kind)
+    for request in ["GET"], ["GET"], ["SET", 1], ["SET", 2]:  # so the node sees that there are several threads
+        cache(request[0], key, *request[1:])
+    for misses in 1, 1, 1, 1, 3, 3, 3, 3:
+        key = new_key(s, kind)
+        assert [cache("GET", key) for _ in range(misses)] == [None] * misses
+        sleep(0.05)
+        cache("SET", key, "row")
+    sleep(2)
+    key = new_key(s, kind)
+    for request in ["GET"], ["GET"], ["SET", "old"], ["DEL"], ["GET"], ["GET"], ["SET", "old"]:
+        cache(request[0], key, *request[1:])
+    assert s.ask(1, "EXISTS", key) == 0, kind
+
+
 def play(s):
+    only_seems_to_lock(s, "absent-pool", RoundRobin(s, 5))
+    only_seems_to_lock(s, "absent-shared", Multiplexed(s))
     for kind, caches in {"threads": [s.client(1 + n % 2) for n in range(READERS)], "pool": [Pool(s, 16)] * READERS,
                          "fifo": [RoundRobin(s, 16)] * READERS, "shared": [Multiplexed(s)] * READERS}.items():
         queries, slowest = Site(s, "named-" + kind, caches).stampede(2)
         assert queries == 2 and slowest < 2.5 * LOAD, (kind, queries, slowest)
+        for _ in range(2):  # the node learns from the first one
+            queries, slowest = Site(s, "new-" + kind, caches).stampede(0)
+            sleep(2)
+        assert queries == 1 and slowest < 1.5 * LOAD, (kind, queries, slowest)
         restless = Site(s, "restless-" + kind, caches)
         counts = [restless.stampede(2)[0] for _ in range(3)]
-        assert max(counts) <= 6 and counts[-1] <= 2, (kind, counts)
-        site = Site(s, kind, caches)
+        if kind == "threads":
+            assert max(counts) <= 6 and counts[-1] <= 2, counts
+        else:
+            assert counts[-1] <= 2 or "seem to lock restless-" + kind in advice(s), (kind, counts)
+        site = Site(s, kind if kind == "threads" else "named-steady-" + kind, caches)
         site.stampede(1)  # the node learns from it
         sleep(2)
         assert site.stampede(1)[0] <= 1 + (kind == "fifo")  # this pool shows itself only now
