@@ -13,10 +13,13 @@ enum {
 uint32_t pings_next(struct pings *p, int64_t now, int64_t break_us)
 {
     uint64_t steps = 1 + (uint64_t)(now - p->sent_us) / AGEING_US;
+    bool had_break = now - p->sent_us > break_us;
 
     /* After a break, the last ping may just have been lost, or this node was frozen itself. */
-    if (p->unanswered_us == 0 || now - p->sent_us > break_us)
+    if (p->unanswered_us == 0 || had_break)
         p->unanswered_us = now;
+    if (had_break) /* if the path is still slow, the silence or the next answer shows it */
+        p->round_trip_ms = 0;
     p->sent_us = now;
     p->answered = steps < HISTORY ? p->answered << steps : 0;
     p->missing = (steps < HISTORY ? p->missing << steps : 0) | 1;

@@ -61,6 +61,10 @@ static void late_answers_show_the_round_trip_and_no_loss(void **state)
     for (unsigned i = 0; i < 3; i++)
         ping(&p);
     assert_int_equal(pings_report(&p, now).round_trip_ms, 475);
+    now += BREAK_US;
+    for (unsigned i = 0; i < 3; i++)
+        ping(&p);
+    assert_int_equal(pings_report(&p, now).round_trip_ms, 0);
 }
 
 int main(void)
