@@ -230,6 +230,9 @@ static void show_voters(const redisReply *info)
     if (voters_vouching(info) < answering && !health_is_down(info))
         printf(", but not all of them know yet which keys this node serves. Wait before you stop a node");
     putchar('\n');
+    if (figure(info, "cluster_seats") == 5 && figure(info, "cluster_members_alive") < 5)
+        printf("          Five voters need five nodes. To run fewer, first name three cluster-seeds\n"
+               "          on all five, and restart them one by one (with Helm: voters=3)\n");
 }
 
 static void show_consistency(const redisReply *info)

@@ -215,7 +215,8 @@ void consistency_line(const struct cluster_voters *s, size_t i, char *line, size
         snprintf(
             line, len,
             "seeds_advice:two crashes can stop this cluster. For five voters, name the same five seeds in "
-            "cluster-seeds on all nodes, and restart them one by one. All nodes need a cluster-config-file");
+            "cluster-seeds on all nodes, and restart them one by one (with Helm: voters=5). All nodes need a "
+            "cluster-config-file");
         return;
     }
     if (i > s->voters + has_advice(s)) {
