@@ -10,6 +10,7 @@
 #include "server/command/handlers.h"
 #include "server/journal/core/journal.h"
 #include "server/nodes/remote/ask/key_places.h"
+#include "server/nodes/remote/ask/late_delete.h"
 #include "server/nodes/remote/ask/queue.h"
 #include "server/nodes/remote/link/detour.h"
 #include "server/nodes/remote/link/link.h"
@@ -38,6 +39,7 @@ struct hint {
     bool invalidates; /* it repeats an INVALIDATE, which leaves a stale value */
     bool is_quiet;    /* its client has not learnt of the failure */
     bool is_of_set;
+    bool goes_last; /* see waits_for_backlog() */
     uint16_t len;
     uint8_t id[]; /* the client's number of the database, and `len` bytes of the key */
 };
@@ -134,6 +136,7 @@ static void merge(struct hint *into, struct hint *h)
     into->guard.locks_after = later_of(into->guard.locks_after, h->guard.locks_after);
     into->guard.values_after = later_of(into->guard.values_after, h->guard.values_after);
     into->invalidates &= h->invalidates;
+    into->goes_last |= h->goes_last;
     into->is_quiet |= h->is_quiet;
     into->is_of_set &= h->is_of_set;
     end(h);
@@ -264,6 +267,20 @@ static bool needs_guard(const struct hint *h)
            since(w->now, h->guard.locks_after).ms > option_live(w->exec.options, cluster_forward_timeout);
 }
 
+/* After a freeze, a worker reads its sockets in any order. So a delete can fail with the old serving lease,
+ * while an earlier SET waits for the new one. Its hint must neither overtake that SET nor spare its value. */
+static bool waits_for_backlog(struct hint *h)
+{
+    const struct worker *w = h->all->worker;
+
+    if (h->goes_last) {
+        h->guard.values_after = w->now;
+        h->goes_last =
+            since(w->now, h->all->woke).ms < LATE_DELETE_MS || is_before(w->steady, late_delete_turn(w));
+    }
+    return h->goes_last;
+}
+
 enum attempt { SENT, LATER, NEVER };
 
 static enum attempt attempt(struct hint *h)
@@ -275,6 +292,8 @@ static enum attempt attempt(struct hint *h)
 
     if (!hints_cover(w->server, db, name_of(h)))
         return NEVER;
+    if (holder == ROUTE_NOBODY || waits_for_backlog(h))
+        return LATER;
     if (holder == ROUTE_HERE && (to = find_relay(w, h->failures)) == ROUTE_NOBODY)
         return since(w->steady, w->routes.routes->since).ms > ALONE_MS &&
                        since(w->now, h->guard.values_after).ms > ALONE_MS
@@ -442,6 +461,7 @@ static void note_key(void *arg, struct slice name)
     }
     h->invalidates = d->invalidates;
     h->is_quiet = d->is_quiet;
+    h->goes_last = since(d->x->now, h->all->woke).ms < BACKLOG_MS;
     d->is_noted = true;
     if (attempt(h) != SENT)
         enlist(h);
