@@ -39,6 +39,7 @@ struct replay {
     int64_t ahead_ms;              /* how far this clock is ahead of the writer's */
     int64_t behind_ms;
     instant flush_at; /* ms 0: no flush is planned */
+    instant created;  /* of the key of the next COPY; ms 0: it is no lock */
     uint64_t untended_bytes;
     struct out out, libraries;
     struct replay_report report;
@@ -385,6 +386,8 @@ static enum applied put(struct replay *r, const struct key *key, bool is_kept, s
     state = record_number(in);
     v.state = (uint8_t)state;
     v.handed = is_kept;
+    v.created = r->created;
+    r->created = (instant){0};
     v.flags = (uint32_t)record_at_most(in, UINT32_MAX);
     v.head = record_text(in);
     if (in->is_damaged)
@@ -462,6 +465,10 @@ static enum applied prolong(struct replay *r, const struct key *key, struct reco
 
     if (in->is_damaged || left_ms < 0 || left_ms > INT64_MAX - r->time.ms)
         return APPLIED_DAMAGED;
+    if (!expires && left_ms > 0) {
+        r->created.ms = left_ms < r->time.ms ? r->time.ms - left_ms : 0;
+        return APPLIED;
+    }
     store_edit_begin(r->x.store, r->x.local, key, r->x.now, &e);
     r->report.prolonged += e.found;
     (void)store_edit_expire(&e, (instant){expires ? r->time.ms + left_ms : 0}); /* else it ends too early */

@@ -20,7 +20,10 @@
  * The file begins with a head. Then follow chunks of wire items (wire_item.h), each with its own checksum.
  * The file can only be read on the same kind of machine. Items that were read since they were written are in
  * separate chunks, which are read last. So if there is less memory than before, the other items are evicted
- * first. */
+ * first.
+ *
+ * Older versions end a chunk at the first wire item with an age. So the ages of possible locks follow the
+ * chunk's items, in the same order, as wire items without a value. */
 #ifndef CORRAL_SAVED_H
 #define CORRAL_SAVED_H
 

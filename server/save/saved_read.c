@@ -121,10 +121,34 @@ static bool store_item(struct reader *me, struct wire_item *p, bool was_kept)
     return false;
 }
 
+/* Removes the ages from the end of a chunk, and returns them. */
+static struct slice cut_ages(struct slice *chunk)
+{
+    struct slice ages = *chunk, rest = ages;
+    struct wire_item p;
+
+    while (wire_item_take(&rest, &p) && p.age_ms == 0)
+        ages = rest;
+    chunk->len -= ages.len;
+    return ages;
+}
+
+static void take_age(struct slice *ages, struct wire_item *p)
+{
+    struct slice rest = *ages;
+    struct wire_item next;
+
+    if (wire_item_take(&rest, &next) && next.db == p->db && slice_equals(next.key, p->key)) {
+        p->age_ms = next.age_ms;
+        *ages = rest;
+    }
+}
+
 /* Stores all items of a chunk. Their times to live have gone on while the node was stopped, and while it
  * read the earlier chunks. */
 static uint32_t store_chunk(struct reader *me, unsigned kind, struct slice bytes, bool was_kept)
 {
+    struct slice ages = saved_is_of_cluster(&me->reading->head) ? cut_ages(&bytes) : (struct slice){0};
     struct wire_item some[TOGETHER];
     uint32_t stored = 0;
     uint8_t rank = kind == SAVED_USED ? RANK_FETCHED | 1 : 0; /* the file does not count the hits */
@@ -132,6 +156,7 @@ static uint32_t store_chunk(struct reader *me, unsigned kind, struct slice bytes
     worker_look_at_clock(me->worker);
     for (unsigned n; (n = take_some(me->reading->server->store, &bytes, some)) > 0;) {
         for (struct wire_item *p = some; p < some + n; p++) {
+            take_age(&ages, p);
             wire_item_age(p, since(me->worker->now, me->reading->written));
             p->trip = (struct wire_item_trip){.handed = true, .rank = rank};
             p->is_spendable = true;

@@ -28,6 +28,7 @@
 #include "server/store/eviction/keep_watch.h"
 #include "server/store/eviction/moved.h"
 #include "server/store/eviction/overdraft.h"
+#include "server/store/write_times.h"
 
 enum {
     CHUNK_BYTES = 1 << 20, /* a single large item may make a chunk longer */
@@ -52,8 +53,8 @@ void saved_look_at_clock(struct saved_head *head)
 /* ---- chunks ---- */
 
 struct pile {
-    uint8_t *data; /* NULL, or CHUNK_BYTES */
-    size_t len;
+    uint8_t *data; /* NULL, or CHUNK_BYTES for the items and as many for their ages (saved.h) */
+    size_t len, ages_len;
     uint32_t items;
     struct slice value; /* of a large item, which is the only one. It belongs at `value_at` in `data` */
     size_t value_at;
@@ -180,6 +181,9 @@ static void put_chunk(struct writing *w, enum saved_kind kind)
 
     if (h->len == 0 || w->why != NULL)
         return;
+    if (h->ages_len > 0)
+        memcpy(h->data + h->len, h->data + CHUNK_BYTES, h->ages_len);
+    h->len += h->ages_len;
     if (write_chunk(w, h, kind)) {
         w->head.items += h->items;
         w->summary.plain_bytes += h->len + h->value.len;
@@ -259,8 +263,8 @@ static void save_item(void *arg, const struct scan_item *item)
     struct writing *w = arg;
     enum saved_kind kind = item->fetched ? SAVED_USED : SAVED_UNUSED;
     struct pile *h = &w->piles[kind];
-    struct wire_item p;
-    size_t size;
+    struct wire_item p, age;
+    size_t size, age_size;
 
     if (w->why != NULL || w->database[item->db] < 0 || !is_in_pass(w, item) || !is_ours(w, item->key) ||
         is_in_journal(w, item))
@@ -273,17 +277,23 @@ static void save_item(void *arg, const struct scan_item *item)
     if (p.timed && p.left_ms + (int64_t)p.grace_ms <= 0)
         return;
     size = wire_item_size(&p);
-    if (h->len + size > CHUNK_BYTES)
+    age =
+        (struct wire_item){.key = p.key, .db = p.db, .age_ms = wire_item_age_at(scan_created(item), w->now)};
+    age_size = age.age_ms != 0 && w->kept != NULL ? wire_item_size(&age) : 0;
+    if (h->len + size + h->ages_len + age_size > CHUNK_BYTES)
         put_chunk(w, kind);
     if (w->why != NULL)
         return;
-    if (h->data == NULL && (h->data = malloc(CHUNK_BYTES)) == NULL) {
+    if (h->data == NULL && (h->data = malloc(2 * CHUNK_BYTES)) == NULL) {
         w->why_left_out = strerror(ENOMEM);
         w->left_out++;
         return;
     }
     h->items++;
-    if (size <= CHUNK_BYTES) {
+    if (age_size > 0)
+        wire_item_put(h->data + CHUNK_BYTES + h->ages_len, &age);
+    h->ages_len += age_size;
+    if (size + age_size <= CHUNK_BYTES) {
         wire_item_put(h->data + h->len, &p);
         h->len += size;
         return;

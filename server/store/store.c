@@ -228,6 +228,11 @@ void store_local_steady(struct store_local *local, instant steady)
 
 /* ---- the whole store ---- */
 
+struct scanned {
+    struct scan_item item; /* must be the first member; see scan_created() */
+    const struct found *found;
+};
+
 struct scan {
     struct shard *shard;
     unsigned db;
@@ -281,7 +286,15 @@ static void scan_slot(void *arg, slot_id id)
         item.len = packed_length(item.stored.data);
         item.unpacks = scan->shard;
     }
-    scan->visit(scan->arg, &item);
+    struct scanned scanned = {item, &f};
+    scan->visit(scan->arg, &scanned.item);
+}
+
+instant scan_created(const struct scan_item *item)
+{
+    const struct found *f = ((const struct scanned *)item)->found;
+
+    return item_created(f->item, &f->shape);
 }
 
 struct slice scan_value(const struct scan_item *item)

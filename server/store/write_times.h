@@ -4,7 +4,8 @@
  * two kinds of records:
  *
  * 1. An item that may be a lock contains the time at which its key was created. This is a small item that a
- *    script or a command like SET NX has created. It keeps this time through all changes and moves.
+ *    script or a command like SET NX has created. It keeps this time through all changes and moves, in
+ *    replicas, and in save-files.
  * 2. A small table has the keys that were last created or replaced. If it has forgotten a key, a late delete
  *    removes the newer value, which only costs a miss. */
 #ifndef CORRAL_WRITE_TIMES_H
@@ -16,6 +17,8 @@
 void store_expect_locks(struct store_local *local, bool on);
 /* Returns when the key was created if its item may be a lock. Otherwise, ms is 0. */
 instant store_edit_created(struct store_edit *edit);
+/* The same for the item that a scan has passed to its callback, but not for a copy of that struct. */
+instant scan_created(const struct scan_item *item);
 /* Returns when the key was last created or replaced. ms 0: this is unknown. */
 instant store_edit_replaced(const struct store_edit *edit);
 

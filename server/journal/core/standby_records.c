@@ -4,6 +4,7 @@
 #include "server/core/hooks.h"
 #include "server/journal/core/journal_inside.h"
 #include "server/base/check.h"
+#include "server/store/write_times.h"
 
 /* ---- copies ---- */
 
@@ -50,6 +51,19 @@ bool journal_watch_copies(struct journal *j, void (*ended)(void *arg, const stru
     return store_watch_copies(j->server->store, &watcher);
 }
 
+/* Older standbys refuse new records and fields, but they ignore a PROLONG of a missing key. */
+static void announce_age(const struct journal *j, struct records *to, struct store_edit *e)
+{
+    instant created = store_edit_created(e);
+
+    if (created.ms == 0)
+        return;
+    recording_key(j, to, RECORD_UNCOPY, &e->key, e->now);
+    recording_key(j, to, RECORD_PROLONG, &e->key, e->now);
+    record_put_number(&to->out, 0);
+    record_put_signed(&to->out, is_before(created, e->now) ? since(e->now, created).ms : 1);
+}
+
 /* No reply waits for a copy, so its key gets no place. */
 bool journal_copy(struct journal *j, struct store_edit *e)
 {
@@ -60,6 +74,7 @@ bool journal_copy(struct journal *j, struct store_edit *e)
     CHECK(!notes->is_in_group);
     if (w == NULL || !store_edit_copied(e))
         return false;
+    announce_age(j, &w->for_standbys, e);
     recording_key(j, &w->for_standbys, RECORD_COPY, &e->key, e->now);
     recording_item(&w->for_standbys.out, e);
     journal_append(j, notes);

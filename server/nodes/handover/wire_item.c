@@ -200,6 +200,12 @@ static uint32_t known_age(int64_t ms)
     return ms > 0 ? bounded(ms) : 1;
 }
 
+/* It is rounded up, so that the key never seems to be newer than it is. */
+uint32_t wire_item_age_at(instant created, instant now)
+{
+    return created.ms != 0 ? known_age(since(now, created).ms + 1) : 0;
+}
+
 bool wire_item_of(struct store_edit *e, struct wire_item *p)
 {
     if (!e->found && !e->graced)
@@ -217,8 +223,7 @@ bool wire_item_of(struct store_edit *e, struct wire_item *p)
                             .fill_ms = e->herd.fill_ms,
                             .cas = e->cas};
     store_edit_tags(e, &p->tags);
-    if (store_edit_created(e).ms != 0) /* rounded up, so that the key never seems to be newer than it is */
-        p->age_ms = known_age(since(e->now, store_edit_created(e)).ms + 1);
+    p->age_ms = wire_item_age_at(store_edit_created(e), e->now);
     if (state_is_collection(e->state) &&
         collection_next_due(store_edit_value(e).data, store_edit_value(e).len) != HASHED_NEVER)
         p->clock_ms = e->now.ms;
@@ -395,6 +400,8 @@ bool wire_item_carry(struct store_edit *e, span earlier, struct carried *c)
     p->trip = (struct wire_item_trip){
         .handed = true, .has_room = true, .is_local = true, .rank = store_edit_rank(e)};
     wire_item_age(p, earlier);
+    /* In a replica, the creation may lie in the future, which wire_item_of() cannot express. */
+    p->age_ms = wire_item_age_at(store_edit_created(e), after(e->now, earlier));
     return true;
 }
 

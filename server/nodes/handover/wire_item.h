@@ -74,6 +74,8 @@ bool wire_item_take(struct slice *bytes, struct wire_item *wire_item);
 /* Describes the item of an open edit: a normal item, one in its grace, or a pending one. Returns false if
  * there is no item. The wire item is valid while the edit is open. */
 bool wire_item_of(struct store_edit *edit, struct wire_item *wire_item);
+/* Returns the `age_ms` of a key with this result of store_edit_created(). */
+uint32_t wire_item_age_at(instant created, instant now);
 /* Makes all times of the wire item count from a moment that is later by `passed`, which may be negative. The
  * item, its fields, its grace and its lease still end at the same moments. */
 void wire_item_age(struct wire_item *wire_item, span passed);
