@@ -4,13 +4,14 @@ import random
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 
-from client import Client, Reply, Status, delete, get, store
+from client import FAILURES, Client, Reply, Status, delete, get, store
 from tasks import Task
 
 KEYS = 3000
 BYTES_PER_NODE = 2500  # of a value, so that about half of the keys fit into any number of nodes
 UPDATES = 0.15
 BATCH = 500
+REREADS, REREAD_S = 100, 0.1
 
 Request = tuple[int, bool]  # a key, and whether it is updated
 
@@ -61,13 +62,20 @@ class Application:
         self.running -= 1
 
     def read_updated_keys(self) -> Task[None]:
-        versions = self.completed.copy()
-        for key, reply in (yield from self.cache.pipeline(self.updated, get)).items():
-            self.check(key, reply, versions[key])
+        """An error does not show that a key is fresh, so that key is read again."""
+        versions, unread = self.completed.copy(), self.updated
+        for _ in range(REREADS):
+            replies = yield from self.cache.pipeline(unread, get)
+            for key, reply in replies.items():
+                self.check(key, reply, versions[key])
+            if not (unread := {key for key, reply in replies.items() if reply in FAILURES}):
+                return
+            yield REREAD_S
+        raise ConnectionError(f"{len(unread)} updated keys cannot be read after the event")
 
     def calm_pipeline(self, keys: Iterable[int], request: Callable[[int], bytes]) -> Task[dict[int, Reply]]:
         replies = yield from self.cache.pipeline(keys, request)
-        if any(reply in (Status.ERROR, Status.CLOSED, Status.TIMEOUT) for reply in replies.values()):
+        if any(reply in FAILURES for reply in replies.values()):
             raise ConnectionError("the cache fails although there is no fault")
         return replies
 

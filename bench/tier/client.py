@@ -20,6 +20,7 @@ class Status(enum.Enum):
 
 
 Reply = bytes | Status
+FAILURES = Status.ERROR, Status.CLOSED, Status.TIMEOUT
 
 
 def get(key: int) -> bytes:
@@ -52,7 +53,7 @@ class Client:
         self.pools: dict[tuple[int, int], list[int]] = defaultdict(list)
         self.failed: set[int] = set()
         self.reads: Counter[int] = Counter()  # of each node
-        self.late_reads: Counter[int] = Counter()
+        self.late_reads: Counter[int] = Counter()  # without a value or a miss in time
         self.use(nodes)
 
     def use(self, nodes: Iterable[int]) -> None:
@@ -113,7 +114,7 @@ class Client:
             [reply] = yield from self.talk(node, request)
             if request.startswith(b"get"):
                 self.reads[node] += 1
-                self.late_reads[node] += reply is Status.TIMEOUT
+                self.late_reads[node] += reply in FAILURES
             if reply is not Status.CLOSED and reply is not Status.TIMEOUT:
                 return reply
             if node not in self.failed:

@@ -34,7 +34,7 @@ class Report:
             yield f"| `{event}`: {EVENTS[event].title} | {' | '.join(cells)} |"
             if event == "lossy":
                 cells = [f"{total.late_reads:,} of {total.reads:,}" for total in totals]
-                yield f"| meanwhile, reads over 0.5 s at the other nodes | {' | '.join(cells)} |"
+                yield f"| meanwhile, reads that fail or take over 0.5 s at the other nodes | {' | '.join(cells)} |"
 
     def misses(self) -> Iterator[str]:
         for nodes in self.sizes:
@@ -46,7 +46,7 @@ class Report:
         if ours.stale_keys > theirs.stale_keys:
             yield f"{ours.stale_keys} stale keys, and {theirs.stale_keys} with memcached"
         if event == "lossy" and ours.reads - ours.late_reads < PROMPT_READS * ours.reads:
-            yield f"{ours.late_reads} of {ours.reads} reads at healthy nodes took over 0.5 s"
+            yield f"{ours.late_reads} of {ours.reads} reads at healthy nodes failed or took over 0.5 s"
         if event == "two" and nodes >= 6:
             for seed in self.seeds:
                 ours, theirs = (self.cost(Case(system, nodes, event, seed)) for system in SYSTEMS)

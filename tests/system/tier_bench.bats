@@ -39,6 +39,18 @@ plant()
     [[ $output == *"4 stale keys"*"100 extra queries"*"2 of 1000 reads"* ]]
 }
 
+@test "tier: the results of other programs are not reused" {
+    for system in corral memcached; do
+        plant "$system" calm 100 0 0
+        plant "$system" stall 100 0 0
+    done
+    tier stall --nodes 6
+    touch node driver.so
+    run tier stall --nodes 6 --programs .
+    [ "$status" = 2 ]
+    [[ $output == *"results of other programs"* ]]
+}
+
 @test "tier: a node that comes and goes leaves stale keys in memcached" {
     unshare --user --map-root-user --net true || skip "there are no user namespaces"
     tier scale --nodes 3
