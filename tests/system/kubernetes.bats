@@ -43,6 +43,11 @@ render()
     helm template cache "$CHART" --namespace shop "$@"
 }
 
+count_seeds() # COMMAND...
+{
+    "$@" | grep '^ *cluster-seeds' | grep -o ' [a-z-]*-[0-4]\.[a-z-]*-nodes' | sort -u | wc -l
+}
+
 # run_pods STORY OBJECTS: see kubernetes/pods.py. All its processes end with it.
 run_pods()
 {
@@ -160,6 +165,18 @@ was_refused() # APP
     eventually has_pods plain-corral 4
     run -1 helm upgrade plain "$CHART" --set replicas=1
     [[ $output == *"a single node and a cluster"* ]]
+
+    # Only the value `voters` changes the number of seeds.
+    helm upgrade plain "$CHART" --set replicas=5 | grep 'Set voters=5'
+    is 3 count_seeds helm get manifest plain
+    helm install large "$CHART" --set replicas=5
+    helm upgrade large "$CHART" --set replicas=6
+    is 5 count_seeds helm get manifest large
+    run -1 helm upgrade large "$CHART" --set replicas=4,voters=3
+    [[ $output == *"five voters need five pods"* ]]
+    helm upgrade large "$CHART" --set replicas=5,voters=3
+    helm upgrade large "$CHART" --set replicas=4
+    is 3 count_seeds helm get manifest large
 }
 
 @test "the pods of the plain manifest are a cluster" {
@@ -197,12 +214,20 @@ was_refused() # APP
     grep -x "appVersion: \"$version\"" "$CHART/Chart.yaml"
 }
 
-@test "the chart names five seeds from five pods on" {
+@test "the chart names five seeds from five pods on, unless the cluster may already run" {
     wants helm
-    for pods_and_seeds in 3:3 4:3 5:5 9:5; do
-        render --set "replicas=${pods_and_seeds%:*}" | grep '^ *cluster-seeds' | grep -o ' [a-z-]*-[0-4]\.[a-z-]*-nodes' | sort -u >seeds
-        [ "$(wc -l <seeds)" = "${pods_and_seeds#*:}" ]
-    done
+    while read -r values seeds; do
+        is "$seeds" count_seeds render --set "$values"
+    done <<'END'
+replicas=3 3
+replicas=4 3
+replicas=5 5
+replicas=9 5
+replicas=5,voters=3 3
+replicas=5,clusterKey.secret=mine 3
+replicas=5,clusterKey.secret=mine,voters=5 5
+END
+    is 3 count_seeds render --set replicas=5 --is-upgrade
 }
 
 @test "the chart warns of standby without persistence" {
@@ -236,6 +261,8 @@ END
     done <<END
 replicas=2|two nodes stop serving
 replica=5|replica
+replicas=4,voters=5|five voters need five pods
+replicas=5,voters=4|voters
 appendonly=true,persistence.enabled=true,keep={a*}|appendonly needs replicas: 1
 appendonly=true,replicas=1,keep={a*}|persistence.enabled
 standby=yes,replicas=1|standby needs

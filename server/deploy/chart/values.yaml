@@ -9,8 +9,11 @@ image:
   pullSecrets: []
 
 # 1 is a single node, and 3 or more are a cluster. A release cannot change from one kind to the other.
-# From 5 on, five pods vote, so the cluster keeps serving if any two crash.
 replicas: 3
+
+# 3 or 5. With five voters, the cluster keeps serving if any two pods crash. With 0, a release keeps its number.
+# A new one gets five if it has five pods or more and no clusterKey.secret, and otherwise three.
+voters: 0
 
 # A node uses seven eighths of the memory limit as maxmemory.
 resources:

@@ -17,7 +17,7 @@ user trusted-clients on {{ range $.Values.memcached.trustedKeys | default (list 
 cluster-enabled yes
 cluster-secret-file /etc/corral/secret/cluster.key
 # The nodes look for each other here, and these pods vote. Name five of them if you have five or more.
-cluster-seeds{{ range until (ternary 5 3 (ge (int .Values.replicas) 5)) }} {{ $name }}-{{ . }}.{{ $name }}-nodes{{ end }}
+cluster-seeds{{ range until (include "corral.voters" . | int) }} {{ $name }}-{{ . }}.{{ $name }}-nodes{{ end }}
 cluster-config-file /var/lib/corral/cluster.state
 {{- end }}
 {{- if .Values.persistence.enabled }}

@@ -19,6 +19,19 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- if gt (int .Values.replicas) 1 }}yes{{ end -}}
 {{- end -}}
 
+{{/* The number of seeds in the installed release. Empty if there is none, and with `helm template`. */}}
+{{- define "corral.installedVoters" -}}
+{{- $config := lookup "v1" "ConfigMap" .Release.Namespace (include "corral.name" .) | dig "data" "corral.conf" "" -}}
+{{- with regexFind "(?m)^cluster-seeds .*" $config }}{{ ternary 5 3 (ge (splitList " " . | rest | len) 5) }}{{ end -}}
+{{- end -}}
+
+{{/* Only the operator changes this number, because a rollback to 0.3.0 would leave five voters with three seeds, which
+can split a cluster. `helm template` takes each release for new, so only a new cluster key proves that it is. */}}
+{{- define "corral.voters" -}}
+{{- $isNew := and .Release.IsInstall (not .Values.clusterKey.secret) (not (lookup "v1" "Secret" .Release.Namespace (include "corral.ownSecret" .))) -}}
+{{- .Values.voters | default (include "corral.installedVoters" .) | default (ternary 5 3 (and $isNew (ge (int .Values.replicas) 5))) -}}
+{{- end -}}
+
 {{/* Empty without backups. After `helm upgrade --reuse-values` of an older release, there is no value `backup`. */}}
 {{- define "corral.hasBackups" -}}
 {{- if (.Values.backup).enabled }}yes{{ end -}}
@@ -93,6 +106,9 @@ replica: 26479
 {{- if ne (regexMatch "(?m)^cluster-enabled yes" (dig "data" "corral.conf" "" .)) (not (empty $isCluster)) }}
 {{- fail "replicas: a single node and a cluster would serve different values at the same time. Install a second release, and copy the keys with corral import" }}
 {{- end }}
+{{- end }}
+{{- if and (lt (int .Values.replicas) 5) (has "5" (list (include "corral.voters" .) (include "corral.installedVoters" .))) }}
+{{- fail "replicas: five voters need five pods. To run fewer, first upgrade with replicas=5 and voters=3, and wait until corral status shows three voters" }}
 {{- end }}
 {{- if and .Values.appendonly (or $isCluster (not .Values.keep) (not .Values.persistence.enabled)) }}
 {{- fail "appendonly needs replicas: 1, keep and persistence.enabled. In a cluster, use standby" }}
