@@ -3,13 +3,13 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include <utlist.h>
 
 #include "server/base/check.h"
 #include "server/base/lock.h"
 #include "server/filter/sketch.h"
-#include "server/pack/pack.h"
 #include "server/store/memory/hazard.h"
 
 enum {
@@ -146,13 +146,20 @@ static bool has_room(const struct plain_copies *c, size_t bytes)
     return c->len < COPIES_MOST && c->bytes + bytes <= c->limit;
 }
 
+/* The size of the new copy is not known yet. It probably resembles that of the newest one. */
+static bool has_spare_room(const struct plain_copies *c)
+{
+    enum { SPARE_MIN = 128 * 1024 };
+
+    return c->by_age == NULL || has_room(c, MAX(SPARE_MIN, bytes_of(c->by_age->prev->copy.blob)));
+}
+
 static bool deserves_copy(struct plain_copies *c, uint64_t key_hash)
 {
-    enum { LARGEST = 2 * (PACK_VALUE_MAX + 1) };
     unsigned reads = sketch_count(c->reads, mixed(key_hash));
 
-    return reads >= READS_LEAST && (c->by_age == NULL || has_room(c, LARGEST) ||
-                                    reads > sketch_count(c->reads, mixed(oldest(c)->key_hash)));
+    return reads >= READS_LEAST &&
+           (has_spare_room(c) || reads > sketch_count(c->reads, mixed(oldest(c)->key_hash)));
 }
 
 /* Returns the pinned copy of this key, which may be of an older value. */
