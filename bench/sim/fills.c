@@ -179,10 +179,10 @@ static double error_of_guesses(const struct sim_trace *t, const struct key *keys
 }
 
 /* If the data nearly fits, a few percent of its size change the misses by a third. So some of the guessed
- * keys stay plain, as a margin of two standard errors. A Corral needs none, because it reports its saving. */
+ * keys stay plain, as a margin of one standard error. A Corral needs none, because it reports its saving. */
 static void add_packing_margin(const struct sim_trace *t, struct key *keys)
 {
-    double margin = t->facts.packed == 0 ? 2 * error_of_guesses(t, keys) : 0, due = 0;
+    double margin = t->facts.packed == 0 ? error_of_guesses(t, keys) : 0, due = 0;
 
     for (struct key *k = keys + 1; margin > 0 && k <= keys + t->unique; k++) {
         double saved = k->is_packing_guessed ? k->size * saved_share(k) : 0;
