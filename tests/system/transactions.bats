@@ -171,9 +171,8 @@ expect()
     head -c 20000000 /dev/zero | tr '\0' x | cli -x MSETNX a 1 b >"$BATS_TEST_TMPDIR/reply" || true
     grep -q '^OOM' "$BATS_TEST_TMPDIR/reply"
     is 0 cli EXISTS a b
-    printf -v value '%0100000d' 0
     for i in {1..200}; do
-        cli SET "fill:$i" "$value"
+        head -c 100000 /dev/urandom | cli -x SET "fill:$i"
     done >"$BATS_TEST_TMPDIR/reply"
     grep -q '^OOM' "$BATS_TEST_TMPDIR/reply"
     before=$(cli DBSIZE)
