@@ -22,7 +22,11 @@ void leases_given(struct cluster *c, unsigned g)
 {
     struct leases *l = c->leases;
 
-    if (!leases_kept(c) || l->serving_leases[g].serving || l->serving_leases[g].data_epoch.number == 0)
+    if (!leases_kept(c) || l->serving_leases[g].serving)
+        return;
+    /* The wait for the data epoch begins now, even if this node has wanted the granule before. */
+    l->serving_leases[g].since_us = 0;
+    if (l->serving_leases[g].data_epoch.number == 0)
         return;
     l->released[g] = l->serving_leases[g].data_epoch;
     l->from_file[g] = false;

@@ -378,6 +378,28 @@ static void a_transfer_may_be_lower_than_an_earlier_data_epoch_of_the_recipient(
     }
 }
 
+/* After the voters have refused an offer, a node does not wait for its turn again. But the holder may be
+ * alive, and transfer the granule before the next round. */
+static void a_recipient_waits_for_the_data_epoch_after_a_failed_claim(void **state)
+{
+    struct fleet *f = with_standbys(3, 0);
+    struct cluster *recipient = f->nodes[0].cluster;
+    uint64_t gains = cluster_counters(recipient)->gains;
+
+    (void)state;
+    fleet_run(f, 10 * FLEET_SECOND); /* as long as a recipient waits */
+    membership_set_weight(cluster_membership(recipient), 300);
+    for (int64_t us = 0; cluster_counters(recipient)->gains == gains; us += 50) {
+        assert_true(us < 5 * FLEET_SECOND);
+        for (unsigned g = 0; g < GRANULES_MIN; g++) {
+            if (!serving_lease_at(f, 0, g)->serving)
+                recipient->leases->serving_leases[g].since_us = 1; /* like failover_give_up() */
+        }
+        fleet_run(f, 50);
+    }
+    ends_without_loss(f);
+}
+
 /* The donor's standby has not confirmed the transfer, so the recipient has to wait until it is fenced. */
 static void a_transfer_survives_the_crash_of_the_donors_standby(void **state)
 {
@@ -567,6 +589,7 @@ int main(void)
         cmocka_unit_test(the_recipient_asks_the_voters_only_when_its_standby_knows),
         cmocka_unit_test(the_next_owner_gets_the_donors_items_if_the_recipient_has_not_served),
         cmocka_unit_test(a_transfer_may_be_lower_than_an_earlier_data_epoch_of_the_recipient),
+        cmocka_unit_test(a_recipient_waits_for_the_data_epoch_after_a_failed_claim),
         cmocka_unit_test(a_transfer_survives_the_crash_of_the_donors_standby),
         cmocka_unit_test(an_offer_lasts_until_the_recipient_knows_of_the_death),
         cmocka_unit_test(the_recipient_refuses_a_replica_with_a_lower_fence_count),
