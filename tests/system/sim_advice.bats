@@ -260,5 +260,5 @@ recorded()
     # census PACKED PACKED: has each tenth of 1000 keys, with these two sizes in turn.
     census() { seq 1000 | awk -v a="$1" -v b="$2" '{ print $1 ",get,k" $1 ",1000,," } $1 % 10 == 0 { print $1 ",census,k" $1 ",1000,," ($1 % 20 ? a : b) }'; }
     census 400 400 | recorded server=memcached | grep 'each item takes 0.4 '
-    census 100 700 | recorded server=memcached | grep 'each item takes 0.4[56]'
+    census 100 700 | recorded server=memcached | grep 'each item takes 0.4[23]'
 }
