@@ -30,9 +30,9 @@ read_keys() { awk "BEGIN { for (i = 0; i < 12000; i++) print \"GETRANGE k\" ($1)
 
 @test "a cluster whose data fits into less memory is told so" {
     start_cluster 2 --maxmemory 128mb
-    store 500 100
+    store 3000 100
     start_advising
-    read_keys 'i % 500 + 1'
+    read_keys 'i % 3000 + 1' # too seldom for near copies, whose reads are not sampled
     stop_advising
     cat said
     grep -E '^> +32mb +0.0% +adaptive +0.0% +0$' said
