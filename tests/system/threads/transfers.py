@@ -62,7 +62,7 @@ def near_hits(cluster):
 
 def borrow(cluster, clients):
     def has_copies():
-        for bank in BANKS:
+        for bank in sorted(BANKS * 3):  # a copy must be read before its loan ends
             for client in clients:
                 client.send(*[["MGET", *bank]] * 12)
             assert all(sum(map(int, accounts)) == TOTAL for client in clients for accounts in client.receive(12))
