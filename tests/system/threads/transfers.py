@@ -27,8 +27,8 @@ def operation(joins):
              (4, [["MULTI"], ["DECRBY", a, 7], ["INCRBY", b, 7], ["EXEC"]]),
              (2, [["MULTI"], ["GET", a], ["GET", b], ["EXEC"]]),
              (8, [["MGET", a, b]])]
-    if joins:  # while the accounts move, MGET may find them at two nodes
-        kinds = [kind for kind in kinds if kind[1][0][0] != "MGET"]
+    if joins:  # while the accounts are at two nodes, only scripts that declare both are always atomic
+        kinds = kinds[:2]
         kinds.append((0.2, [["EVAL", TRANSFER % "KEYS[2]", 3, a, b, dice.choice(BANKS)[0]]]))
     elif a.startswith("kept"):  # only for such keys is MSET atomic
         kinds.append((4, [["MSET", a, 1, b, TOTAL - 1], ["MGET", a, b]]))
