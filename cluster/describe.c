@@ -50,6 +50,14 @@ static void add_integer(struct text *text, int64_t value)
     wrote(text, resp_put_integer(room(text), value));
 }
 
+static void add_number(struct text *text, char separator, unsigned value)
+{
+    uint8_t *to = room(text);
+
+    *to++ = (uint8_t)separator;
+    wrote(text, to + u64_to_text(to, value));
+}
+
 static void add_bulk(struct text *text, const char *value)
 {
     wrote(text, resp_put_bulk(room(text), slice_of(value)));
@@ -106,6 +114,7 @@ struct runs {
     /* First the number of ranges for each member, later the end of its ranges in by_member. */
     uint32_t *of_member;
     struct run *by_member;
+    struct names *names; /* of each member */
 };
 
 static void runs_free(struct runs *runs)
@@ -113,6 +122,7 @@ static void runs_free(struct runs *runs)
     free(runs->all);
     free(runs->of_member);
     free(runs->by_member);
+    free(runs->names);
 }
 
 /* Returns the member to which clients should send requests, or NOBODY if none lives. A granule has no owner
@@ -140,11 +150,14 @@ static bool runs_init(struct runs *runs, const struct view *view,
 
     *runs = (struct runs){.all = calloc(granules, sizeof *runs->all),
                           .of_member = calloc(view->member_count + 1, sizeof *runs->of_member),
-                          .by_member = calloc(granules, sizeof *runs->by_member)};
-    if (runs->all == NULL || runs->of_member == NULL || runs->by_member == NULL) {
+                          .by_member = calloc(granules, sizeof *runs->by_member),
+                          .names = calloc(view->member_count + 1, sizeof *runs->names)};
+    if (runs->all == NULL || runs->of_member == NULL || runs->by_member == NULL || runs->names == NULL) {
         runs_free(runs);
         return false;
     }
+    for (size_t i = 0; i < view->member_count; i++)
+        runs->names[i] = names_of(&view->members[i]);
     for (unsigned g = 0; g < granules; g++) {
         uint16_t last = (uint16_t)((g + 1) * slots - 1), holder = member_of(view, g);
 
@@ -189,7 +202,7 @@ static void add_slots(struct text *text, const struct view *view, const struct r
     add_array(text, runs->count);
     for (size_t i = 0; i < runs->count; i++) {
         const struct view_member *m = &view->members[runs->all[i].holder];
-        struct names names = names_of(m);
+        struct names names = runs->names[runs->all[i].holder];
 
         add_array(text, 3);
         add_integer(text, runs->all[i].first);
@@ -256,7 +269,7 @@ static void add_nodes(struct text *text, const struct view *view, const struct r
 {
     for (size_t i = 0; i < view->member_count; i++) {
         const struct view_member *m = &view->members[i];
-        struct names names = names_of(m);
+        struct names names = runs->names[i];
         const struct run *run;
         size_t count = runs_of(runs, i, &run);
 
@@ -265,10 +278,9 @@ static void add_nodes(struct text *text, const struct view *view, const struct r
                    i == self ? "myself," : "", m->state == VIEW_FAILED ? ",fail" : "", view->epoch,
                    m->state == VIEW_FAILED ? "disconnected" : "connected");
         for (; count > 0; count--, run++) {
-            if (run->first == run->last)
-                add_format(text, " %u", run->first);
-            else
-                add_format(text, " %u-%u", run->first, run->last);
+            add_number(text, ' ', run->first);
+            if (run->first != run->last)
+                add_number(text, '-', run->last);
         }
         add_format(text, "\n");
     }

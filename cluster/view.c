@@ -290,21 +290,22 @@ const struct view *view_new(const struct view_parts *parts, enum view_fault *fau
 
 void view_check(const struct view *view)
 {
-    size_t moving = 0;
+    size_t moving = 0, slots;
 
     CHECK(made_of(view)->pins > 0);
     CHECK(placement_rules_valid(view->rules));
+    slots = SLOTS / view->rules.granules;
     for (size_t i = 1; i < view->member_count; i++)
         CHECK(node_id_compare(&view->members[i - 1].id, &view->members[i].id) < 0);
     for (unsigned g = 0; g < view->rules.granules; g++) {
         uint16_t owner = view->owner[g], holder = view->holder[g];
+        const uint16_t *first = &view->slot_holder[g * slots];
 
         moving += owner != holder;
+        CHECK(*first == holder && memcmp(first, first + 1, (slots - 1) * sizeof *first) == 0);
         CHECK(owner == NOBODY || (owner < view->member_count && view->members[owner].state == VIEW_ACTIVE));
         CHECK(holder == NOBODY ||
               (holder < view->member_count && view->members[holder].state != VIEW_FAILED));
     }
     CHECK(moving == view->moving);
-    for (unsigned slot = 0; slot < SLOTS; slot++)
-        CHECK(view->slot_holder[slot] == view->holder[granule_of_slot(slot, view->rules.granules)]);
 }
