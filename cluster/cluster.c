@@ -69,6 +69,7 @@ static void publish_by(struct cluster *c, int64_t at_us)
     int64_t hundreds = (int64_t)(c->state.view->member_count / 100);
     int64_t soonest = c->published_us + PUBLISH_GAP_US * (1 + hundreds);
 
+    c->has_changes = true;
     c->publish_us = sooner(c->publish_us, at_us > soonest ? at_us : soonest);
     cluster_arm(c);
 }
@@ -283,6 +284,7 @@ static void publish(struct cluster *c)
     bool same_sources, dirty = c->dirty;
     enum cluster_cause cause = c->cause;
 
+    c->has_changes = true;
     c->publish_us = NEVER_US;
     if (view == NULL) {
         c->counters.publications_failed++;

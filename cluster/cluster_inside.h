@@ -27,6 +27,9 @@ struct cluster {
     uint16_t weight; /* the real weight; this node announces it after it has got the table */
     bool started, draining, left;
     int64_t drained_us; /* when cluster_drain() was called */
+    /* For cluster_take_changes(). Each round of questions sets it, and so does each request for a view. Code
+     * that changes a granule at another time has to set it. */
+    bool has_changes;
 
     struct cluster_state state;
     struct view_member *parts; /* the members of the next view, sorted by id */

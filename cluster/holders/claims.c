@@ -322,6 +322,7 @@ void claims_message(struct cluster *c, const struct message_sender *from, const 
             answer_given(c, from, m);
         return;
     case HOLDER_PULLED:
+        c->has_changes = true;
         for (unsigned i = 0; meant && i < m->count; i++) {
             unsigned g = holder_message_granule(m, i);
             if (node_id_equals(&c->given[g].id, &from->id))

@@ -227,6 +227,7 @@ void spread_news(struct cluster *c, unsigned granule)
     cluster_tell_vitals(c);
 
     rumours_put(c->news, granule);
+    c->has_changes = true;
     if (c->news_us == NEVER_US)
         c->news_us = soon > now ? soon : now;
     cluster_arm(c);
@@ -292,6 +293,11 @@ static void tell_news(struct cluster *c, const struct record *const *to, size_t 
         c->counters.entries_told += count * to_count;
         left -= count;
     }
+}
+
+static uint32_t count_untold(const struct cluster *c)
+{
+    return c->news_us != NEVER_US ? rumours_count(c->news) : 0;
 }
 
 /* Sends news about holders to some random nodes, again and again until all should have received them. */
@@ -445,10 +451,13 @@ void spread_start(struct cluster *c)
 
 void spread_decide(struct cluster *c, int64_t now)
 {
+    uint32_t untold = count_untold(c);
+
     sessions_decide(c, now);
     learning_decide(c, now);
     digest_decide(c, now);
     news_decide(c, now);
+    c->has_changes |= count_untold(c) != untold; /* see cluster_is_recovering() */
 }
 
 int64_t spread_next_us(const struct cluster *c)

@@ -160,6 +160,9 @@ void leases_look(struct cluster *c)
     l->end_us = NEVER_US;
     for (unsigned g = 0; g < granules_of(c); g++) {
         struct serving_lease *t = &l->serving_leases[g];
+
+        if (l->bound && !t->serving && !l->served[g] && l->until_us[g] == 0)
+            continue;
         serving_lease_lapse(&l->terms, t, now);
         if (!l->bound)
             l->until_us[g] = now + UNBOUND_US;
@@ -191,7 +194,8 @@ void leases_look(struct cluster *c)
         leases_soon(c);
     }
     for (unsigned g = 0; g < granules_of(c); g++)
-        loss_confirm(c, g);
+        if (l->served[g])
+            loss_confirm(c, g);
     if (c->hooks.leased != NULL)
         c->hooks.leased(c->hooks.owner, l->until_us);
 }
@@ -406,6 +410,7 @@ void leases_decide(struct cluster *c, int64_t now)
     if (now < c->leases->round_us && now < c->leases->end_us)
         return;
     if (now >= c->leases->round_us) {
+        c->has_changes = true;
         leases_bind(c);
         leases_look(c); /* leases that have ended must be known before questions are sent */
         round_of_questions(c, now);
@@ -457,6 +462,7 @@ bool leases_message(struct cluster *c, const struct message_sender *from, struct
         return false;
     if (c->leases == NULL)
         return true;
+    c->has_changes |= m.type == GRANT_OFFER || m.type == GRANT_GIVEN;
     switch (m.type) {
     case GRANT_RENEW:
     case GRANT_ASK:
@@ -497,6 +503,7 @@ void leases_check(const struct cluster *c)
         return;
     if (c->started)
         voter_check(&c->leases->voter);
+    vouches_check(c);
     for (unsigned g = 0; leases_kept(c) && g < granules_of(c); g++)
         serving_lease_check(&c->leases->terms, &c->leases->serving_leases[g]);
 }

@@ -108,12 +108,14 @@ void leases_hear(struct cluster *c, unsigned voter, const struct grant_message *
     voter_heard(&l->heard[voter], r != NULL ? r->incarnation >> 16 : 0, m->asked_us, c->options.lease_us);
     if (raise_waits && leases_most_have_answered(c, l->raise_us))
         leases_now(c);
+    l->knows_vouches = false;
     if (m->type == GRANT_RENEWED && m->marks == 0 && marks_of(c, voter) != 0) {
         l->ask_all[voter] = true;
         leases_soon(c);
     } else if (m->type == GRANT_RENEWED && m->marks == marks_of(c, voter)) {
         for (unsigned g = 0; g < granules_of(c); g++)
-            serving_lease_renewed(&l->terms, &l->serving_leases[g], voter, m->asked_us, now);
+            c->has_changes |=
+                serving_lease_renewed(&l->terms, &l->serving_leases[g], voter, m->asked_us, now);
     }
     for (unsigned i = 0; m->type == GRANT_ANSWERS && i < m->count; i++) {
         struct grant_item item = grant_message_item(m, i);
@@ -123,7 +125,8 @@ void leases_hear(struct cluster *c, unsigned voter, const struct grant_message *
                                 item.data_epoch,
                                 item.mark,
                                 false};
-        serving_lease_answered(&l->terms, &l->serving_leases[item.granule], voter, m->asked_us, &a, now);
+        c->has_changes |=
+            serving_lease_answered(&l->terms, &l->serving_leases[item.granule], voter, m->asked_us, &a, now);
     }
 }
 

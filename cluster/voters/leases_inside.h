@@ -177,6 +177,9 @@ struct leases {
     /* Time of the next round of questions; end of the first lease that expires. */
     int64_t round_us, end_us;
     unsigned rounds; /* number of rounds so far */
+    /* Until when each voter vouches for the whole manifest. Each answer and each change outdates this. */
+    int64_t vouches_until_us[VOTERS_MAX];
+    bool knows_vouches;
 };
 
 static inline unsigned granules_of(const struct cluster *c)
@@ -202,6 +205,9 @@ void leases_look(struct cluster *);
 bool leases_vouched(const struct cluster *, unsigned granule);
 /* Asks the voters for the granule with a new data epoch and without items. */
 void leases_begin_empty(struct cluster *, unsigned granule);
+
+/* ---- voters_report.c ---- */
+void vouches_check(const struct cluster *);
 
 /* ---- leases_loss.c ---- */
 /* If this node serves the granule with the items that it now asks for, that is a loss. */

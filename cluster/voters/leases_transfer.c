@@ -40,13 +40,14 @@ const struct holder *leases_donor(const struct cluster *c, unsigned g)
 {
     static const struct holder nobody;
     const struct held *held = holders_at(c->table, g);
-    struct holder self = cluster_self(c);
+    struct holder self;
     struct vitals vitals;
 
     if (c->leases->serving_leases[g].data_epoch.number > 0)
         return &nobody;
     if (c->leases->bound || c->pull[g].boots > 0)
         return &c->pull[g];
+    self = cluster_self(c);
     if (!holder_equals(&held->holder, &self) || holder_equals(&held->source, &self) ||
         cluster_life(c, &held->source) != HOLDER_LIVES ||
         membership_find(c->members, &held->source.id, &vitals) == NULL || vitals.voters == 0)

@@ -196,6 +196,7 @@ void leases_adopt(struct cluster *c, const struct voters_record *next)
 
     if (!voters_replace(next, &l->record))
         return;
+    c->has_changes = true;
     ask_others(c, next);
     l->record = *next;
     set_terms(c);

@@ -13,7 +13,6 @@ static bool is_donor(const struct cluster *c, unsigned g)
     return c->given[g].boots > 0 && c->leases->yielded[g].data_epoch.number > 0;
 }
 
-/* The control thread looks at all granules in each turn, so its loops call standbys_exist() only once. */
 static unsigned granules_in_manifest(const struct cluster *c)
 {
     return standbys_exist(c) ? granules_of(c) : 0;
@@ -158,6 +157,7 @@ void cluster_raise_epochs(struct cluster *c)
 {
     if (!leases_kept(c))
         return;
+    c->has_changes = true;
     c->leases->must_raise_epochs = true;
     c->leases->raise_us = cluster_now(c);
     failover_raise_epochs(c);

@@ -8,7 +8,10 @@
 
 bool voters_are_most(uint32_t set, uint32_t yes)
 {
-    return 2 * __builtin_popcount(set & yes) > __builtin_popcount(set);
+    yes &= set;
+    for (uint32_t no = set & ~yes; no != 0; no &= no - 1)
+        yes &= yes - 1; /* each no cancels a yes */
+    return yes != 0;
 }
 
 bool voters_are_enough(const struct voter_sets *sets, uint32_t yes)

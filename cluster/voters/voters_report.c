@@ -1,6 +1,9 @@
 /* voters_report.c - reports which voters answer, and whether this node needs leases, for operators */
 #include "cluster/voters/leases_inside.h"
 
+#include "cluster/changes.h"
+#include "server/base/check.h"
+
 static enum voter_status state_of(const struct cluster *c, unsigned voter, const struct record *there)
 {
     const struct leases *l = c->leases;
@@ -40,11 +43,11 @@ static unsigned vouching(const struct cluster *c)
     unsigned least = (unsigned)__builtin_popcount(work);
 
     for (unsigned g = 0; g < granules_of(c); g++) {
-        uint32_t vouch = serving_lease_vouched(&l->terms, &l->serving_leases[g], now);
-        unsigned voters = (unsigned)__builtin_popcount(vouch & work);
+        const struct serving_lease *t = &l->serving_leases[g];
+        uint32_t vouch = t->serving ? work & serving_lease_vouched(&l->terms, t, now) : work;
 
-        if (l->serving_leases[g].serving && voters < least)
-            least = voters;
+        if (vouch != work && (unsigned)__builtin_popcount(vouch) < least)
+            least = (unsigned)__builtin_popcount(vouch);
     }
     return least;
 }
@@ -72,31 +75,70 @@ static bool is_fragile(const struct cluster *c)
 
 /* A voter that has not answered since a transfer still vouches for the donor, which is enough for a standby
  * to take over. */
-static uint32_t vouch_for_standby(const struct leases *l, const struct serving_lease *t, int64_t now)
+static void find_vouches(const struct cluster *c, int64_t until_us[VOTERS_MAX])
 {
-    uint32_t voters = serving_lease_vouched(&l->terms, t, now);
+    const struct leases *l = c->leases;
 
-    for (unsigned s = 0; s < l->terms.voters && t->data_epoch.transfers > 0; s++)
-        voters |= (uint32_t)(t->words[s].said == SAID_NOTHING) << s;
-    return voters;
+    for (unsigned s = 0; s < VOTERS_MAX; s++)
+        until_us[s] = NEVER_US;
+    for (unsigned g = 0; g < granules_of(c); g++) {
+        const struct serving_lease *t = &l->serving_leases[g];
+
+        if (!t->keeps || t->copied.number > 0) /* a pending claim is not in the manifest */
+            continue;
+        for (unsigned s = 0; s < l->terms.voters; s++) {
+            int64_t end_us = t->words[s].vouches ? t->words[s].asked_us + l->terms.span_us : 0;
+
+            if (end_us < until_us[s] && (t->data_epoch.transfers == 0 || t->words[s].said != SAID_NOTHING))
+                until_us[s] = end_us;
+        }
+    }
+}
+
+static bool knows_vouches(const struct cluster *c)
+{
+    return c->leases->knows_vouches && !c->has_changes;
+}
+
+void vouches_check(const struct cluster *c)
+{
+    int64_t until_us[VOTERS_MAX];
+
+    if (!standbys_exist(c) || !knows_vouches(c))
+        return;
+    find_vouches(c, until_us);
+    CHECK(memcmp(until_us, c->leases->vouches_until_us, sizeof until_us) == 0);
+}
+
+bool cluster_take_changes(struct cluster *c)
+{
+    bool had_changes = c->has_changes;
+
+    if (standbys_exist(c) && !knows_vouches(c)) {
+        find_vouches(c, c->leases->vouches_until_us);
+        c->leases->knows_vouches = true;
+    }
+    c->has_changes = false;
+    return had_changes;
 }
 
 bool cluster_manifest_counts(const struct cluster *c)
 {
     const struct leases *l = c->leases;
-    int64_t now = cluster_now(c);
-    uint32_t others, vouch;
+    int64_t now = cluster_now(c), until_us[VOTERS_MAX];
+    uint32_t others, vouch = 0;
 
     if (!standbys_exist(c))
         return false;
     others = working(c);
     for (unsigned s = 0; s < l->record.count; s++)
         others &= ~((uint32_t)(leases_voter_is_self(c, s) || leading_just_leaves(c, s)) << s);
-    vouch = others;
-    for (unsigned g = 0; g < granules_of(c); g++)
-        if (l->serving_leases[g].keeps &&
-            l->serving_leases[g].copied.number == 0) /* a pending claim is not in the manifest */
-            vouch &= vouch_for_standby(l, &l->serving_leases[g], now);
+    if (knows_vouches(c))
+        memcpy(until_us, l->vouches_until_us, sizeof until_us);
+    else
+        find_vouches(c, until_us);
+    for (unsigned s = 0; s < l->record.count; s++)
+        vouch |= others & (uint32_t)(now < until_us[s]) << s;
     return voters_are_enough(&l->terms.sets, others) &&
            voters_are_most(l->terms.sets.old != 0 ? l->terms.sets.old : l->terms.sets.now, vouch);
 }

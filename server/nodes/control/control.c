@@ -368,30 +368,6 @@ static void on_voters(void *owner, const struct voters_record *record)
             "no voter can confirm the keys, so all nodes drop them");
 }
 
-/* ---- hooks of cluster.h for standby copies ---- */
-
-static bool on_manifest_entry(void *owner, const struct holder *dead, unsigned granule,
-                              struct manifest_entry *out)
-{
-    const struct control *c = owner;
-
-    return hooks.manifest_entry(c->server, dead, granule, out);
-}
-
-static void on_takes_over(void *owner, unsigned granule, const struct holder *dead, enum promotion promotion)
-{
-    const struct control *c = owner;
-
-    hooks.takes_over(c->server, granule, dead, promotion);
-}
-
-static uint32_t on_fence_count(void *owner, const struct holder *donor)
-{
-    const struct control *c = owner;
-
-    return hooks.fence_count_of(c->server, donor);
-}
-
 static void open_worker_msg(struct control *c, const struct notice *notice)
 {
     switch (notice->kind) {
@@ -483,53 +459,6 @@ static void show(struct control *c, int64_t now)
                     (int64_t)c->server->options.cluster_lease_ms * 5 / 4);
 }
 
-static void log_awaited(struct control *c)
-{
-    unsigned granules = cluster_awaited_granules(c->cluster);
-
-    if (granules > 0 && !c->awaits_holder && cluster_hears_voters(c->cluster)) {
-        c->awaits_holder = true;
-        log_event(LOG_LEVEL_WARNING, "holder_awaited",
-                  "granules=%u: a node has vanished without a valid replica, so its slots wait for it. "
-                  "If its process has ended, restart it or run \"corral forget\"",
-                  granules);
-    } else if (granules == 0 && c->awaits_holder) {
-        c->awaits_holder = false;
-        log_event(LOG_LEVEL_NOTICE, "holder_wait_ended", "granules=0: no slot waits for an absent node");
-    }
-}
-
-static void begin_fence(struct control *c)
-{
-    enum fence_task task = hooks.fence_task(c->server);
-
-    cluster_set_replication(c->cluster, option_live(&c->server->options, min_replicas_to_write) != 0,
-                            task == FENCE_IS_DEFERRED || task == FENCE_BY_TRANSFER);
-    c->is_fencing = task == FENCE_AT_ONCE || task == FENCE_BY_TRANSFER;
-    if (task == FENCE_AT_ONCE)
-        cluster_raise_epochs(c->cluster);
-    else if (task == FENCE_BY_TRANSFER)
-        cluster_transfer_to_self(c->cluster);
-}
-
-/* Fences a failed standby by raising the data epochs of all granules. Once a quorum has recorded them, the
- * standby can no longer take over with its manifest. */
-static void tend_standbys(struct control *c)
-{
-    cluster_set_keeps_keys(c->cluster, store_has_keep_rules(c->server->store));
-    log_awaited(c);
-    if (c->is_fencing && cluster_has_raised_epochs(c->cluster)) {
-        c->is_fencing = false;
-        (void)publish_manifest(c); /* the next standby must get the new data epochs with its first manifest */
-        hooks.fenced(c->server);
-        terms_look(c);
-    }
-    if (!c->is_fencing)
-        begin_fence(c);
-    if (publish_manifest(c))
-        cluster_on_manifest_acked(c->cluster);
-}
-
 static void turn(struct control *c, int limit_ms)
 {
     struct pollfd fds[] = {{.fd = c->eventfd, .events = POLLIN},
@@ -547,7 +476,7 @@ static void turn(struct control *c, int limit_ms)
         seeds_look_up(c);
     }
     if (c->server->standby != NULL)
-        tend_standbys(c);
+        standbys_turn(c);
     now = now_ms();
     identity_keep(c, now);
     secrets_step(c->secrets, now);
@@ -706,11 +635,8 @@ static bool open_cluster(struct control *c, char *err, size_t err_len)
         return false;
     if (!read_opening(c, &options.opens_us, err, err_len))
         return false;
-    if (c->server->standby != NULL) {
-        on.manifest_entry = on_manifest_entry;
-        on.fence_count = on_fence_count;
-        on.takes_over = on_takes_over;
-    }
+    if (c->server->standby != NULL)
+        standbys_add_hooks(&on);
     c->cluster = cluster_new(&options, &self, real_transport_seam(c->transport), on);
     if (c->cluster != NULL)
         real_transport_attach(c->transport, cluster_user(c->cluster));

@@ -49,6 +49,15 @@ struct known_member {
     struct ping_report pings;
 };
 
+/* What the control thread has last passed to replication. */
+struct cached_manifest {
+    bool is_current;
+    bool is_acked; /* the cluster knows that the standbys have it */
+    bool is_recovering;
+    unsigned quiet_turns;
+    struct manifest_entry entries[GRANULES_MAX];
+};
+
 struct control {
     struct server *server;
     pthread_t thread;
@@ -94,6 +103,7 @@ struct control {
     bool is_fencing;    /* waits until a quorum has the new data epochs; standby/standby.h */
     bool stop, left, members_changed, seeds_changed;
     struct first_share first_share;
+    struct cached_manifest manifest;
     /* for consistency strict: until when each serving lease lasts, as reported by cluster.h */
     int64_t until_us[GRANULES_MAX];
     int64_t cut_off_us; /* when the last of them ended */
@@ -176,14 +186,18 @@ void seeds_drop(struct control *control, const struct address *address);
 struct address control_name_of(const struct record *record);
 void control_print_name(const struct control *c, const struct node_id *id, char text[ADDRESS_TEXT_MAX]);
 
+/* standbys.c: only with the option standby */
+void standbys_add_hooks(struct cluster_hooks *on);
+/* Sends the manifest, which must be on its way before the routes that depend on it are published. */
+void standbys_before_routes(struct control *control);
+void standbys_turn(struct control *control);
+
 /* publish.c: publish_routes() and publish_let_go() are hooks of cluster.h */
 void publish_routes(void *owner, const struct cluster_state *state, enum cluster_cause cause,
                     const struct node_id *about);
 bool publish_let_go(void *owner, bool *granules);
 /* Publishes the same state again, after the set of closed granules has changed. */
 void publish_again(struct control *control);
-/* Sends the current manifest to the standbys. Returns true if they already have it. */
-bool publish_manifest(struct control *c);
 /* Called in each turn: completes the work that has to wait until all workers use the latest routes. */
 void publish_follow(struct control *control);
 /* terms.c: terms_leased() is a hook of cluster.h; terms_look() is called when there are new routes */

@@ -158,14 +158,16 @@ static struct routes *make_routes_at_last(const struct cluster_state *state)
 static void count_moves(const struct routes *before, const struct routes *now, unsigned *here,
                         unsigned *gained, unsigned *lost)
 {
-    *here = *gained = *lost = 0;
-    for (unsigned slot = 0; slot < SLOTS; slot++) {
-        bool was = before != NULL && routes_holder(before, slot) == ROUTE_HERE;
-        bool is = routes_holder(now, slot) == ROUTE_HERE;
+    unsigned slots = 1U << now->slot_bits;
 
-        *here += is;
-        *gained += is && !was;
-        *lost += was && !is;
+    *here = *gained = *lost = 0;
+    for (unsigned g = 0; g < now->view->rules.granules; g++) {
+        bool was = before != NULL && before->holders[g] == ROUTE_HERE;
+        bool is = now->holders[g] == ROUTE_HERE;
+
+        *here += is ? slots : 0;
+        *gained += is && !was ? slots : 0;
+        *lost += was && !is ? slots : 0;
     }
 }
 
@@ -233,19 +235,6 @@ static const struct routes *pin_before(const struct control *c)
     return c->before_closing != NULL ? routes_pin(c->before_closing) : routes_pin_current(c->server);
 }
 
-bool publish_manifest(struct control *c)
-{
-    struct manifest_entry manifest[GRANULES_MAX];
-    struct manifest_news news = {.manifest = manifest,
-                                 .granules = cluster_state(c->cluster)->view->rules.granules,
-                                 .counts = cluster_manifest_counts(c->cluster),
-                                 .is_recovering = cluster_is_recovering(c->cluster),
-                                 .has_quorum = cluster_hears_voters(c->cluster)};
-
-    cluster_manifest(c->cluster, manifest);
-    return hooks.update_manifest(c->server, &news);
-}
-
 /* Publishes the routes `r`. Takes over the pins of `before` and `r`. */
 static void put_in_place(struct control *c, const struct routes *before, struct routes *r)
 {
@@ -255,7 +244,7 @@ static void put_in_place(struct control *c, const struct routes *before, struct 
     note_failovers(c, before, r);
     hooks.before_routes(c->server, before, r);
     if (c->server->standby != NULL)
-        (void)publish_manifest(c);
+        standbys_before_routes(c);
     routes_unpin(&c->before_closing);
     /* only this thread replaces routes, so `r` stays valid until then */
     c->straggles = !routes_publish(c->server, r);
@@ -329,6 +318,7 @@ bool publish_let_go(void *owner, bool *granules)
     note_failovers(c, c->before_closing, r);
     r->since = c->before_closing->since;
     hooks.before_routes(c->server, c->before_closing, r);
+    c->manifest.is_current = false;
     routes_close(r, granules);
     if (routes_publish(c->server, r) && hooks.may_go(c->server, granules, true))
         return true;

@@ -49,6 +49,8 @@ static bool is_empty(const struct manifest_entry *b)
            b->transfer == TRANSFER_NONE;
 }
 
+/* `news` has no granules if nothing has changed. So `opened` and `is_spoilt` may change only before new
+ * routes, or together with the manifest. */
 static void revise(struct server *server, const struct manifest_news *news)
 {
     struct standby *s = server->standby;
