@@ -45,7 +45,7 @@ static bool others_take(const struct fleet *f, unsigned node)
     return false;
 }
 
-/* Does what the control thread of a stopping node does (server/nodes/control/control.c). */
+/* Does what the control thread of a stopping node does (server/nodes/control/drain.c). */
 static void follow_stop(struct fleet *f, unsigned node)
 {
     struct cluster *c = f->nodes[node].cluster;

@@ -145,6 +145,26 @@ struct control {
     size_t known_count;
 };
 
+/* control.c */
+void *control_run(void *arg);
+/* Returns true if another node lives and has at least this weight. */
+bool control_sees_others(struct control *control, unsigned weight);
+/* Computes the key at the start, and whenever requirepass has changed. Returns false if memory is short. */
+bool control_derive_secret(struct control *control, bool alone);
+void control_show_quorum(struct control *control);
+
+/* cluster_events.c */
+struct cluster_hooks events_hooks(struct control *control);
+
+/* drain.c: drain_may_leave() and drain_saves() are hooks of cluster.h */
+void drain_begin(struct control *control);
+void drain_follow(struct control *control, int64_t now);
+void drain_note_member(struct control *control, enum member_event event, const struct record *record);
+/* Leaves the cluster at once. */
+void drain_leave(struct control *control);
+bool drain_may_leave(void *owner);
+bool drain_saves(void *owner);
+
 /* mailbox.c */
 bool mailbox_open(struct control *control);
 void mailbox_close(struct control *control);
