@@ -162,9 +162,6 @@ struct cluster_options {
     struct voters_memory memory; /* what `remember` has written before; zeroes: nothing */
     struct vote_file vote_file;
     bool strict;
-    /* No voters were configured, so this node is the only one. If another node has a list of voters, that
-     * list is right. */
-    bool voters_unnamed;
     /* No other nodes are known: this node serves at once, and becomes strict when others join. */
     bool alone;
     int64_t lease_us; /* duration of a serving lease; the same on all nodes */

@@ -174,8 +174,8 @@ static bool is_claiming(const struct cluster *c, const struct view *view, unsign
            (c->draining ? c->claimed[g] : view->owner[g] == c->state.self);
 }
 
-/* Returns true if some living node may still give a granule to this one, which stops. Nodes of older versions
- * do not say that they refuse a claim. */
+/* Returns true if some living node may still give a granule to this one, which stops. The wait is limited,
+ * because a holder may never answer. */
 static bool awaits_answer(const struct cluster *c)
 {
     if (cluster_now(c) - c->drained_us >= ANSWER_US)

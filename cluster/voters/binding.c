@@ -1,21 +1,17 @@
 /* binding.c - decides whether this node needs serving leases
  *
- * Leases protect nothing while a single living node serves without them, because its version is too old or
- * because it has the option `available`. So in this case no node needs leases: all of them serve as with
- * `available`, but still ask the voters. When the last node has become strict, each node already has its
- * leases, and needs them from then on. So there is no gap.
+ * Leases protect nothing while a single living node serves without them, because it has the option
+ * `available`. So in this case no node needs leases: all of them serve as with `available`, but still ask
+ * the voters. When the last node has become strict, each node already has its leases, and needs them from
+ * then on. So there is no gap.
  *
  * A node that was started alone serves without leases, too. When other nodes join, it gives no granule away
  * before it needs leases itself. It tells the others that it is strict, so they need leases from the start.
  *
  * claims_take(), claims_insist(), cut_off and the terms of holders_next() are used only among nodes that
- * need no leases. You can remove them when upgrades from versions without voters are no longer supported,
- * and when `available` has a table of its own. */
+ * need no leases. You can remove them when `available` has a table of its own. */
 #include "cluster/voters/leases_inside.h"
 
-/* If another node has other voters, it takes those of this node when it knows records (voter_record.h). A
- * node that does not say so within this time has an older version. */
-enum { MAX_WAIT_US = 3 * 1000 * 1000 };
 /* A voter that has not answered for so many times of a lease has probably gone. */
 enum { LOST_LEASES = 5 };
 
@@ -37,7 +33,6 @@ struct leases_others leases_others(const struct cluster *c)
             continue;
         if (vitals.voters == 0 && others.without++ == 0)
             others.one = r->id;
-        others.by_others |= leases_differ(c, &vitals) && notes_of(c, r) == NULL;
         others.free |= vitals.voters != 0 && !(vitals.voters & VITALS_BOUND);
     }
     return others;
@@ -96,12 +91,6 @@ void leases_bind(struct cluster *c)
     if (!leases_kept(c))
         return;
     others = leases_others(c);
-    if (!others.by_others || !c->options.voters_unnamed || l->record.number > 0)
-        l->differ_us = 0;
-    else if (l->differ_us == 0)
-        l->differ_us = cluster_now(c);
-    else if (cluster_now(c) - l->differ_us > MAX_WAIT_US && !l->unclear)
-        leases_unclear(c);
     l->had_most = l->had_most || cluster_hears_voters(c);
     l->alone = l->alone && membership_live(c->members) == 1;
     without = others.without > 0 || l->unclear || l->alone;

@@ -95,8 +95,7 @@ static bool item_fits(enum grant_message_type type, const struct grant_item *ite
     case GRANT_GIVEN: return (none || data_epoch_fits(l)) && item->flags == 0 && !marked;
     case GRANT_RENEW:
     case GRANT_RENEWED:
-    case GRANT_OTHERS:
-    case GRANT_STAND: break;
+    case GRANT_OTHERS: break;
     }
     return false;
 }
@@ -104,10 +103,9 @@ static bool item_fits(enum grant_message_type type, const struct grant_item *ite
 /* Returns true if the fields before the items are those that this type of message uses. */
 static bool head_fits(const struct grant_message *m)
 {
-    bool stands = m->type == GRANT_STAND;
     bool lists = m->type == GRANT_RENEW || m->type == GRANT_ASK || m->type == GRANT_OTHERS ||
-                 m->type == GRANT_TAKE_OVER || stands;
-    bool marks = m->type == GRANT_RENEW || m->type == GRANT_RENEWED || stands;
+                 m->type == GRANT_TAKE_OVER;
+    bool marks = m->type == GRANT_RENEW || m->type == GRANT_RENEWED;
     bool items = m->type == GRANT_ASK || m->type == GRANT_FETCH || m->type == GRANT_ANSWERS ||
                  m->type == GRANT_GIVEN || m->type == GRANT_TAKE_OVER;
 
@@ -126,7 +124,8 @@ bool grant_message_read(struct slice packet, unsigned granules, struct grant_mes
     const uint8_t *at = packet.data + 3;
 
     if (packet.len < HEAD || !grant_message_is(packet) ||
-        (packet.data[1] > GRANT_STAND && packet.data[1] != GRANT_OFFER && packet.data[1] != GRANT_WITHDRAW) ||
+        (packet.data[1] > GRANT_TAKE_OVER && packet.data[1] != GRANT_OFFER &&
+         packet.data[1] != GRANT_WITHDRAW) ||
         packet.data[2] != (unsigned)__builtin_ctz(granules) || (packet.len - HEAD) % ITEM != 0)
         return false;
     m->type = (enum grant_message_type)packet.data[1];

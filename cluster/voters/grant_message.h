@@ -2,9 +2,8 @@
  *
  * These are the lease RPCs, comparable to LeaseGrant and LeaseKeepAlive in etcd, but a node sends them to
  * each voter. voter.h explains data epochs and marks. A packet is a datagram with a single message. The type
- * byte is at the same place as in message.h and holder_message.h, and distinguishes them. A node that is too
- * old to know voters counts such a packet as invalid and ignores it. All messages have the same form. Numbers
- * are big-endian:
+ * byte is at the same place as in message.h and holder_message.h, and distinguishes them. All messages have
+ * the same form. Numbers are big-endian:
  *
  *   version:1  type:1  log2 of granules:1  asker:8  asked:8  list:8  marks:8  item ...
  *   item = granule:2  flags:1  number:8  founder:8  transfers:4  mark:8
@@ -17,7 +16,6 @@
  *   given     69  item         answer to `fetch`; number 0: the node gets no items
  *   others    70  list         answer to `renew` and `ask` if the voter has this other list of voters
  *   take_over 71  list item    "May I serve these granules? I have a replica with this data epoch."
- *   stand     72  list marks   version 0.1.0 asks for copies in this way, and gets no answer
  *   offer     96  list item    "I have the items that a dead node has left of these granules."
  *   withdraw  97  list item    "I have claimed these data epochs as a standby, but never served them."
  *
@@ -41,8 +39,7 @@ enum grant_message_type {
     GRANT_ANSWERS,
     GRANT_GIVEN,
     GRANT_OTHERS,
-    GRANT_TAKE_OVER,
-    GRANT_STAND,
+    GRANT_TAKE_OVER, /* 72 is retired */
     GRANT_OFFER = 96,
     GRANT_WITHDRAW
 };

@@ -224,8 +224,8 @@ const uint32_t *leases_items(struct cluster *c)
     return c->leases->items;
 }
 
-/* Returns true if the node has said that it stays, after this one began to stop. Nodes without a note have an
- * older version. */
+/* Returns true if the node has said that it stays, after this one began to stop. A node that has said
+ * nothing at all is not waited for. */
 static bool stays(const struct cluster *c, const struct record *r)
 {
     const struct voter_note *note = notes_of(c, r);
@@ -350,7 +350,7 @@ static void review(struct cluster *c, unsigned g, bool calm, int64_t now)
         t->since_us = t->since_us > 0 ? t->since_us : now;
         if (failover_decide(c, g))
             return;
-        /* If the previous holder has not answered for so long, it does not know about voters. */
+        /* If the previous holder has not answered for so long, its items are given up. */
         if (leases_donor(c, g)->boots == 0 || now - t->since_us >= c->options.lease_us)
             leases_begin_empty(c, g);
         return;
@@ -474,7 +474,6 @@ bool leases_message(struct cluster *c, const struct message_sender *from, struct
             notes_tell_record(c, &from->address);
         return true;
     case GRANT_FETCH: leases_tell_data_epochs(c, from, &m); return true;
-    case GRANT_STAND: return true;
     case GRANT_OFFER: failover_message(c, from, &m); return true;
     case GRANT_RENEWED:
     case GRANT_ANSWERS:

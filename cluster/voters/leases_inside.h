@@ -142,10 +142,9 @@ struct leases {
     /* True if this node serves only what the voters allow. Until all nodes are strict, this node asks the
      * voters, but serves without their permission. */
     bool bound;
-    int64_t differ_us; /* since when a node of an older version names other voters, see leases_bind() */
-    bool unclear;      /* the seeds do not say which nodes are the voters, so `bound` stays false */
-    bool alone;        /* there has never been another node */
-    bool first;        /* this node was alone, and other nodes get no keys from it before it needs leases */
+    bool unclear; /* the seeds do not say which nodes are the voters, so `bound` stays false */
+    bool alone;   /* there has never been another node */
+    bool first;   /* this node was alone, and other nodes get no keys from it before it needs leases */
     bool had_most;
     struct quorum_outage outage;
     bool has_quorum; /* in this round; see wait_note_quorum() */
@@ -221,7 +220,6 @@ struct leases_others {
     unsigned without;   /* number of nodes that serve without leases */
     struct node_id one; /* one of these nodes */
     bool free;          /* some nodes ask for leases, but do not need them yet */
-    bool by_others;     /* some nodes have another list of voters */
 };
 struct leases_others leases_others(const struct cluster *);
 /* Called if it is not certain which nodes are the voters. From now on, this node serves without leases, and
@@ -281,7 +279,7 @@ void notes_ask(struct cluster *);
 bool notes_heard_since(const struct cluster *, const struct record *, int64_t since_us);
 /* Asks the living nodes for which that is false. */
 void notes_ask_unheard(struct cluster *, int64_t since_us);
-/* Returns what this process has said, or NULL if it has said nothing. Then its version may be too old. */
+/* Returns what this process has said, or NULL if it has said nothing yet. */
 const struct voter_note *notes_of(const struct cluster *, const struct record *);
 /* Returns true if the node has lately sent this flag of enum NODE_... */
 bool notes_say(const struct cluster *, const struct record *, uint8_t flag);

@@ -15,8 +15,8 @@
  * (6) If a disk keeps a stopping voter from handing over, and the others need its vote, it does not leave.
  * (7) If all nodes name the same first seeds, and these are more or fewer than the voters, they become the
  * voters. With another number, seeds without their files could serve as a second cluster beside the first.
- * Only nodes that answer, and that can write a state file, become voters. Nothing changes while
- * a node lives that does not know records, because its version is too old. */
+ * Only nodes that answer, and that can write a state file, become voters. Nothing changes until each living
+ * node has reported its state. */
 #include "cluster/voters/leases_inside.h"
 
 enum {

@@ -149,7 +149,7 @@ bool notes_all_rest(struct cluster *c, bool moves)
     while ((r = membership_next(c->members, &cursor)) != NULL) {
         const struct voter_note *note = r->state <= MEMBER_SUSPECT ? notes_of(c, r) : NULL;
 
-        /* Nodes without a note have an older version. A node that stays silent may be frozen. */
+        /* A node that has said nothing yet, or that stays silent, may be frozen. */
         if (note == NULL || node_id_equals(&r->id, &c->self) ||
             (note->at_us > l->rest_since_us && !(note->flags & NODE_MOVES)) ||
             (now - note->at_us >= SILENT_US && now - l->rest_since_us >= SILENT_US))

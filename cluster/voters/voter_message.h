@@ -1,7 +1,6 @@
 /* voter_message.h - messages about the record of voters (voter_record.h): converts between bytes and structs
  *
- * The types continue those of grant_message.h. Older versions count such packets as invalid, and ignore them.
- * All messages have the same form. Numbers are big-endian:
+ * The types continue those of grant_message.h. All messages have the same form. Numbers are big-endian:
  *
  *   version:1  type:1  flags:1  list:8  round:8 leader:8  round:8 leader:8  record
  *

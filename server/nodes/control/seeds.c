@@ -190,7 +190,6 @@ void seeds_choose_voters(struct control *c, struct cluster_options *options)
     remember_seeds(c);
     options->voter_count = c->voters > 0 ? c->voters : 1;
     options->voter_names = hash_of_names(c);
-    options->voters_unnamed = c->voters == 0;
     options->alone = c->voters == 0 && c->state.peer_count == 0 && votes_alone(c);
     options->voters[0] = c->place.told;
     for (unsigned i = 0; i < c->voters; i++)
