@@ -239,23 +239,9 @@ void peer_nonce_put_clock(uint8_t nonce[PEER_NONCE_BYTES], uint32_t clock_ms)
     put_bytes(nonce + JOINS_AT, joins_mark, sizeof joins_mark);
 }
 
-unsigned peer_nonce_knows(const uint8_t nonce[PEER_NONCE_BYTES])
+uint32_t peer_nonce_clock(const uint8_t nonce[PEER_NONCE_BYTES])
 {
-    if (memcmp(nonce, clock_mark, sizeof clock_mark) != 0 ||
-        memcmp(nonce + sizeof clock_mark + 4, flags_mark, sizeof flags_mark) != 0)
-        return 0;
-    if (memcmp(nonce + LOANS_AT, loans_mark, sizeof loans_mark) != 0)
-        return PEER_KNOWS_FLAGS;
-    return PEER_KNOWS_FLAGS | PEER_KNOWS_LOANS |
-           (memcmp(nonce + JOINS_AT, joins_mark, sizeof joins_mark) == 0 ? PEER_KNOWS_JOINS : 0);
-}
-
-bool peer_nonce_clock(const uint8_t nonce[PEER_NONCE_BYTES], uint32_t *clock_ms)
-{
-    if (memcmp(nonce, clock_mark, sizeof clock_mark) != 0)
-        return false;
-    *clock_ms = get32(nonce + sizeof clock_mark);
-    return true;
+    return get32(nonce + sizeof clock_mark);
 }
 
 void peer_nonce_put_seal(uint8_t nonce[PEER_NONCE_BYTES])

@@ -11,7 +11,7 @@
  *          in its ANSWER: the time of the same clock when the answer was written
  *          in a PARKED: how long the request may have to wait; all bits are set if this is unknown
  *   epoch  of the sender's view of the cluster, in the lower 7 bytes. In an ANSWER, the highest byte is enum
- *          peer_knows, and in a REQUEST enum peer_marks. Older nodes write 0 and ignore it
+ *          peer_knows, and in a REQUEST enum peer_marks.
  *
  * The body of each kind:
  *
@@ -19,7 +19,7 @@
  *   TRANSACTION  for each part: 4 length   the body of a REQUEST
  *   BUNDLE       the same
  *   ANSWER       1 status, then the reply in the form that the client gets. After PEER_NOT_MINE, one more
- *                byte (PEER_CUT_OFF) says that this may last; old nodes ignore it. With PEER_OK_READS,
+ *                byte (PEER_CUT_OFF) says that this may last. With PEER_OK_READS,
  *                a list follows the reply. For each key: 4 length   name. At the end: 4 length of the list
  *   ANSWER to a BUNDLE   1 status, then for each request: 4 length   1 status   the reply
  *   HELLO        4 version   16 cluster   20 node id   32 nonce
@@ -34,11 +34,11 @@
  *
  * During an upgrade of the cluster, nodes also talk to older versions, which close a link that brings an
  * unknown frame. So a node announces its features (enum peer_knows) in its CHALLENGE. It does this only if
- * the nonce of the HELLO asks for them, because nodes up to 0.2.0 refuse a longer CHALLENGE.
+ * the nonce of the HELLO asks for them, because nodes of 0.2.0 refuse a longer CHALLENGE.
  *
- * Those nodes use marks in the nonces instead, which look like random numbers to still older ones: for their
- * clock, without which no PEER_BY_CLOCK is sent, for three features, and for encryption. Add no further mark.
- * The marks leave only 5 random bytes in the nonce of a CHALLENGE, which is why it also has a salt. */
+ * Those nodes look for marks in the nonces instead: for the clock, for three features, and for encryption.
+ * Add no further mark. The marks leave only 5 random bytes in the nonce of a CHALLENGE, which is why it also
+ * has a salt. Nodes before 0.2.0 are refused. */
 #ifndef CORRAL_PEER_H
 #define CORRAL_PEER_H
 
@@ -63,11 +63,10 @@ enum {
 };
 #define PEER_BODY_MAX ((size_t)1 << 30)
 #define PEER_FOR_EVER UINT32_MAX /* in PARKED: the waiting time is unknown */
-/* The id of an ANSWER that nobody has asked for. With PEER_CLOSING, it announces the end of the link. Older
- * nodes ignore it, like each answer to a call that they do not know.
+/* The id of an ANSWER that nobody has asked for. With PEER_CLOSING, it announces the end of the link.
  *
  * A FORGET with this id says that a client has disconnected, and `epoch` is the id of this client. Older
- * nodes ignore it, too. */
+ * nodes ignore it. */
 #define PEER_NO_CALL UINT32_MAX
 /* A read may wait for a value that another client loads, but only while it holds up nothing else. Only the
  * node of its client can see that. Nodes that do so set the first of these bits in every asker; to older
@@ -92,24 +91,14 @@ enum peer_kind {
 };
 enum { PEER_BUNDLE_MOST = 32 };
 
-/* The features of a node. A CHALLENGE has room for 64. For nodes up to 0.2.0, the lowest eight are also in
- * each ANSWER, and the next three in the nonce. The two for bundles change while a link is up, so they are
- * only in an ANSWER. */
+/* The features of a node. A CHALLENGE has room for 64. For nodes of 0.2.0, the lowest eight are also in each
+ * ANSWER. The two for bundles change while a link is up, so they are only in an ANSWER. */
 enum peer_knows {
-    PEER_KNOWS_BUNDLES = 1,
-    PEER_KNOWS_EVENTS = 4,        /* 2 and 8 were used for copies */
+    PEER_KNOWS_BUNDLES = 1,       /* 2 and 8 were used for copies */
     PEER_KNOWS_TEXT_BUNDLES = 16, /* a BUNDLE may contain memcached's `get` */
-    /* These three came with one version, so they share a bit. */
-    PEER_KNOWS_FOLLOWS = 32,     /* it obeys PEER_FOLLOWS */
-    PEER_KNOWS_RULES = 32,       /* the message RULES */
-    PEER_KNOWS_SCANS = 32,       /* its SCAN includes its keys that the joint node has */
-    PEER_KNOWS_MOVES = 64,       /* the message MOVE, and a BATCH that lists only unevictable items */
-    PEER_KNOWS_PROTECTION = 128, /* the message PROTECTION */
-    PEER_KNOWS_STANDBYS = 128,   /* FEED, and a MOVE whose items are retained */
     PEER_KNOWS_IN_ANSWER = 255,
-    PEER_KNOWS_FLAGS = 1 << 8, /* all PEER_FLAGS */
-    PEER_KNOWS_LOANS = 1 << 9,
-    PEER_KNOWS_JOINS = 1 << 10,
+    /* What every supported version knows. Nodes of 0.2.0 and 0.3.0 still test each of these bits. */
+    PEER_KNOWS_BASICS = 4 | 32 | 64 | 128 | 1 << 8 | 1 << 9 | 1 << 10,
     PEER_KNOWS_BALLOTS = 1 << 11,
     /* It obeys PEER_IN_ROUND, and a BUNDLE may contain binary packets and requests with several keys. */
     PEER_KNOWS_ROUNDS = 1 << 12,
@@ -120,8 +109,7 @@ enum peer_knows {
 };
 /* The features of this version. */
 enum {
-    PEER_FEATURES = PEER_KNOWS_FLAGS | PEER_KNOWS_FOLLOWS | PEER_KNOWS_SCANS | PEER_KNOWS_STANDBYS |
-                    PEER_KNOWS_LOADS | PEER_KNOWS_GUARDS | PEER_KNOWS_ROUNDS
+    PEER_FEATURES = PEER_KNOWS_BASICS | PEER_KNOWS_LOADS | PEER_KNOWS_GUARDS | PEER_KNOWS_ROUNDS
 #define MESSAGE(name, kind, needs, ...) | (needs)
 #include "protocol/messages.def"
 };
@@ -131,7 +119,7 @@ enum peer_dialect { PEER_RESP2, PEER_RESP3, PEER_TEXT, PEER_BINARY };
 enum peer_flags {
     PEER_HOPS = 3,     /* mask: how often the request was forwarded */
     PEER_NO_TOUCH = 4, /* the request does not count as a use of the key for the eviction policy */
-    /* in a MOVE: a running script waits for this JOIN, or a flush for this BACK. Older nodes ignore it */
+    /* in a MOVE: a running script waits for this JOIN, or a flush for this BACK */
     PEER_AWAITED = 4,
     /* concerns the items of this node, whichever node serves the keys: DBSIZE, FLUSHALL, PUBLISH */
     PEER_LOCAL = 8,
@@ -141,10 +129,9 @@ enum peer_flags {
     PEER_TRACKS = 64,  /* the asking client wants a message when the keys change */
     PEER_NOLOOP = 128, /* the client wants no messages about its own changes */
     PEER_FLAGS = 255,
-    PEER_FLAGS_OLD = 31, /* the flags that all versions understand */
 };
 
-/* More flags of a REQUEST, which older nodes ignore. */
+/* More flags of a REQUEST. Nodes ignore those that they do not know. */
 enum peer_marks {
     /* One of the last PEER_BUNDLE_MOST frames on this link is a REQUEST of the same client for the same key.
      * If the latest such request was not executed at once, this one must not be executed: see PEER_ALONE. */
@@ -249,13 +236,10 @@ struct peer_proof {
     uint32_t key;
     uint8_t proof[PEER_PROOF_BYTES];
 };
-/* Writes the current time of this node's clock into a random nonce. This announces that the node has a
- * clock. */
+/* Writes the current time of this node's clock into a random nonce. It adds the marks that nodes of 0.2.0
+ * and 0.3.0 look for. */
 void peer_nonce_put_clock(uint8_t nonce[PEER_NONCE_BYTES], uint32_t clock_ms);
-/* Returns false if the other node did not announce a clock. */
-bool peer_nonce_clock(const uint8_t nonce[PEER_NONCE_BYTES], uint32_t *clock_ms);
-/* Returns bits of enum peer_knows. The marks for this are behind the clock. */
-unsigned peer_nonce_knows(const uint8_t nonce[PEER_NONCE_BYTES]);
+uint32_t peer_nonce_clock(const uint8_t nonce[PEER_NONCE_BYTES]);
 /* A node announces with this mark that it encrypts the link if the other node does, too. The proofs include
  * the nonces, so an attacker between the nodes cannot remove the mark. */
 void peer_nonce_put_seal(uint8_t nonce[PEER_NONCE_BYTES]);

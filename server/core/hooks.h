@@ -161,8 +161,8 @@ struct hooks {
     void (*tell_others)(struct exec *x, const struct request *rq);
     /* For WAIT, only with standby. `waits`: the request will wait if the result is WRITES_UNKNOWN. */
     enum writes_state (*writes_state)(struct exec *x, bool waits);
-    /* Tells the other nodes that this CONFIG SET has changed rules about keys. */
-    void (*tell_rules)(struct exec *x, const struct request *rq);
+    /* Tells the other nodes that CONFIG SET has changed rules about keys. */
+    void (*tell_rules)(struct exec *x);
     /* These three are for requests with several keys, some of which other nodes serve (x->gathered is set).
      * The handler merges their replies with its own. The first one returns the number of keys at other nodes.
      * The second one writes their replies up to the next key that this node serves. The third one writes all

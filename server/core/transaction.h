@@ -28,7 +28,7 @@ struct queued {
 /* What another node had for a key when the client watched it; gather/expected.h. */
 struct expected_mark {
     uint64_t cas;     /* changes whenever the key changes. 0: unknown */
-    uint8_t hash[16]; /* of the value, for nodes of older versions. Zeros: there was none */
+    uint8_t hash[16]; /* of the value, in case `cas` is unknown. Zeros: there was none */
 };
 struct expected {
     struct expected *next;

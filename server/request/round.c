@@ -258,10 +258,10 @@ bool round_copy_part(struct round *r, const struct entry *e, uint16_t node, cons
 /* ---- requests for other nodes ---- */
 
 /* Returns true if a node of rule 6 would notice that it has not executed this request, and would then leave
- * out a later one for the same key. */
+ * out a later one for the same key. Before the first handshake, it is unknown whether that rule applies. */
 static bool may_be_followed(const struct forward *f)
 {
-    return f->nth == 0 && f->ask->state == ASK_SENT && link_knows(f->ask->call->link, PEER_KNOWS_FOLLOWS);
+    return f->nth == 0 && f->ask->state == ASK_SENT && f->ask->call->link != NULL && f->ask->call->link->met;
 }
 
 /* Sends the current request, or adds it to a bundle. `before` is what round_add_step() has found. Returns

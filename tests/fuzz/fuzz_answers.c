@@ -4,9 +4,6 @@
  *
  * Input: see whole_node.h. If the kind of a step is that of a call, the body answers the oldest open call of
  * this kind, and the argument has the features of the answer. */
-#include <netinet/tcp.h>
-#include <poll.h>
-
 #include "protocol/cut.h"
 #include "tests/fuzz/whole_node.h"
 
@@ -54,40 +51,6 @@ struct other_node {
     unsigned calls_len;
     bool has_sent_junk; /* a reply for a client was no RESP */
 };
-
-/* Waits for a frame of the handshake, because TCP may deliver it a little later. */
-static void await_frame(struct node *n, struct channel *c, struct peer_header *h, struct slice *body)
-{
-    for (channel_receive(c, n); !channel_next_frame(c, h, body); channel_receive(c, n)) {
-        HOLDS(!c->is_closed);
-        poll(&(struct pollfd){c->fd, POLLIN, 0}, 1, 1);
-    }
-}
-
-/* Lets the node open its link to the other one. */
-static struct channel accept_link(struct node *n)
-{
-    struct link *l = links_to(n->worker->links, n->other);
-    struct handshake_self self = other_self(n);
-    struct handshake handshake = {0};
-    uint8_t frame[PEER_GREETING_MAX], *end = frame;
-    struct channel c = {0};
-    struct peer_header h;
-    struct slice body;
-
-    timers_cancel(&n->worker->timers, &l->timer); /* on a busy machine, a handshake may take long */
-    HOLDS(poll(&(struct pollfd){other_listener, POLLIN, 0}, 1, 10000) == 1);
-    HOLDS((c.fd = accept(other_listener, NULL, NULL)) >= 0);
-    setsockopt(c.fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
-    /* Otherwise, closed connections would use up the ports of the machine. */
-    setsockopt(c.fd, SOL_SOCKET, SO_LINGER, &(struct linger){.l_onoff = 1}, sizeof(struct linger));
-    await_frame(n, &c, &h, &body);
-    HOLDS(handshake_greeted(&handshake, &self, &h, body, &end) == HANDSHAKE_OK);
-    channel_send(&c, (struct slice){frame, (size_t)(end - frame)});
-    await_frame(n, &c, &h, &body);
-    HOLDS(handshake_proven(&handshake, &self, &h, body) == HANDSHAKE_OK && link_is_up(l));
-    return c;
-}
 
 static void receive_calls(struct node *n, struct other_node *o)
 {
@@ -166,7 +129,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *in, size_t len)
         return 0;
     struct slice input = {in + 1, len - 1};
     struct node n = node_start(in[0]);
-    struct other_node o = {.link = accept_link(&n)};
+    struct other_node o = {.link = node_link_out(&n, PEER_FEATURES)};
     struct channel redis = node_connect(&n, DIALECT_RESP), memcache = node_connect(&n, DIALECT_MEMCACHE);
 
     for (unsigned i = 0; i < STEPS_MAX && !o.link.is_closed && next_step(&input, &step); i++) {

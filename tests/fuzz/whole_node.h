@@ -8,6 +8,8 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <netinet/tcp.h>
+#include <poll.h>
 #include <signal.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -319,6 +321,42 @@ static inline struct channel node_link_in(struct node *n)
     HOLDS(handshake_challenged(&handshake, &self, &h, body, &end) == HANDSHAKE_OK);
     channel_send(&c, (struct slice){frame, (size_t)(end - frame)});
     node_run(n);
+    return c;
+}
+
+/* Waits for a frame of the handshake, because TCP may deliver it a little later. */
+static inline void channel_await_frame(struct channel *c, struct node *n, struct peer_header *h,
+                                       struct slice *body)
+{
+    for (channel_receive(c, n); !channel_next_frame(c, h, body); channel_receive(c, n)) {
+        HOLDS(!c->is_closed);
+        poll(&(struct pollfd){c->fd, POLLIN, 0}, 1, 1);
+    }
+}
+
+/* Lets the node open its link to the other one. If that has no features, the node's probe comes next. */
+static inline struct channel node_link_out(struct node *n, uint64_t features)
+{
+    struct link *l = links_to(n->worker->links, n->other);
+    struct handshake_self self = other_self(n);
+    struct handshake handshake = {0};
+    uint8_t frame[PEER_GREETING_MAX], *end = frame;
+    struct channel c = {0};
+    struct peer_header h;
+    struct slice body;
+
+    self.features = features;
+    timers_cancel(&n->worker->timers, &l->timer); /* on a busy machine, a handshake may take long */
+    HOLDS(poll(&(struct pollfd){other_listener, POLLIN, 0}, 1, 10000) == 1);
+    HOLDS((c.fd = accept(other_listener, NULL, NULL)) >= 0);
+    setsockopt(c.fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
+    /* Otherwise, closed connections would use up the ports of the machine. */
+    setsockopt(c.fd, SOL_SOCKET, SO_LINGER, &(struct linger){.l_onoff = 1}, sizeof(struct linger));
+    channel_await_frame(&c, n, &h, &body);
+    HOLDS(handshake_greeted(&handshake, &self, &h, body, &end) == HANDSHAKE_OK);
+    channel_send(&c, (struct slice){frame, (size_t)(end - frame)});
+    channel_await_frame(&c, n, &h, &body);
+    HOLDS(handshake_proven(&handshake, &self, &h, body) == HANDSHAKE_OK && link_is_up(l) == (features != 0));
     return c;
 }
 

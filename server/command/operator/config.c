@@ -349,7 +349,7 @@ static void config_set(struct exec *x, struct request *rq)
         } else {
             log_changes(x->worker, changes, n);
             if (spreads && (atomic_load_explicit(&x->server->modes, memory_order_relaxed) & SERVER_CLUSTER))
-                hooks.tell_rules(x, rq);
+                hooks.tell_rules(x);
             worker_set_limits(
                 /* the new limits apply to the next request of this client; other workers get them at their
                  * next tick */

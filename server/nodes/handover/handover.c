@@ -702,28 +702,6 @@ static void round_rest(struct round *r)
     r->rests_until_ms = r->worker->ticks_ms + PAGE_REST_MS;
 }
 
-/* An older source sends its items whether there is room or not. Returns true if it must not be asked. */
-static bool would_overflow(struct worker *w, uint16_t source, enum move_urge urge)
-{
-    return !link_takes(links_find(w->links, source), PEER_MOVE) && store_may_be_full(w->server->store) &&
-           move_room(w->server, urge) == 0;
-}
-
-/* Sends the TAKE for a page, which takes over `t`. Returns false if it was not sent. */
-static bool send_page(struct taking *t, uint16_t source, struct take_body *body)
-{
-    enum move_urge urge = t->round->is_narrow ? URGE_UTMOST : URGE_BACKGROUND;
-
-    if (would_overflow(t->worker, source, urge)) {
-        move_note_no_room(t->worker, 0, false);
-        round_rest(t->round);
-    } else if (send_take(t, source, body, urge)) {
-        return true;
-    }
-    not_sent(t);
-    return false;
-}
-
 /* Pulls the next keys of the page that are still missing here. Returns true if a TAKE was sent. Otherwise the
  * page is finished. */
 static bool take_part(struct worker *w, struct round *r, uint16_t source)
@@ -774,8 +752,8 @@ static bool take_part(struct worker *w, struct round *r, uint16_t source)
     r->page_done = r->page.len - page.len;
     if (t->len == 0)
         free(t);
-    else
-        sent = send_page(t, source, &body);
+    else if (!(sent = send_take(t, source, &body, r->is_narrow ? URGE_UTMOST : URGE_BACKGROUND)))
+        not_sent(t);
     free(bytes);
     return sent;
 }
@@ -808,16 +786,12 @@ static void on_page(void *arg, struct call *call, const struct call_answer *answ
     struct slice page = answer->bytes;
     unsigned keys;
 
+    (void)call;
     free(p);
     r->asking = false;
     if (answer->end != CALL_ANSWERED || !page_open(&page, &r->cursor, &keys)) {
         r->running = false; /* the next round begins from the start */
         return;
-    }
-    if (r->pass == PASS_UNEVICTABLE &&
-        !link_takes(call->link, PEER_MOVE)) { /* an older source lists all keys */
-        r->cursor = 0;
-        keys = 0;
     }
     r->page_last = r->cursor == 0;
     if (keys > 0)

@@ -22,7 +22,8 @@
  * 7. If both nodes have PEER_KNOWS_LOADS, the open loads of a key move with it (herd/moves/). The
  *    second highest bit of the kind asks for them. The third highest one asks for the ages of locks.
  *
- * Nodes without PEER_KNOWS_MOVES get and send the bare question. Then none of these rules holds.
+ * A question without keys is sent bare, and none of these rules holds for it. A node of 0.2.0 may also send
+ * others in this way, if it has failed to learn the features of this one.
  *
  * Numbers are little-endian, and the number in front of each field is its length in bytes:
  *   MOVE   8 process of the recipient   8 floor   8 number   8 bytes of room   1 kind   [8 doubt   8 host]

@@ -437,7 +437,7 @@ static uint8_t *put_receipt(struct server *server, struct donor *g, uint8_t *to,
 static struct call *send_wrapped(struct worker *w, uint16_t member, struct move *m, enum move_urge urge,
                                  struct call_options *o)
 {
-    bool retains = w->server->notes != NULL && link_knows(links_find(w->links, member), PEER_KNOWS_STANDBYS);
+    bool retains = w->server->notes != NULL;
     bool has_loads = link_knows(links_find(w->links, member), PEER_KNOWS_LOADS);
     bool has_ages = link_knows(links_find(w->links, member), PEER_KNOWS_GUARDS);
     uint64_t room = move_room(w->server, urge), floor;
@@ -479,10 +479,10 @@ static void ask(struct move *m, uint16_t member)
         .kind = m->options.kind, .max_wait_ms = MAX_WAIT_MS, .done = on_answer, .arg = m};
     const struct link *l = links_to(w->links, member);
 
-    m->is_wrapped = !m->options.bare && link_is_up(l) && link_takes(l, PEER_MOVE);
+    m->is_wrapped = !m->options.bare && link_is_up(l);
     if (m->is_wrapped) {
         m->call = send_wrapped(w, member, m, m->options.urge, &o);
-    } else if (link_is_up(l) || m->options.bare) {
+    } else if (m->options.bare) {
         m->call = call_message(w, member, (struct slice){m->body, m->len}, &o);
     } else {
         o.done = on_connected;
@@ -897,7 +897,7 @@ static bool ask_instead(struct worker *w, struct move *m, uint16_t member, int64
     struct call_options o = {.max_wait_ms = MAX_WAIT_MS, .done = on_second_answer, .arg = &q};
     const struct link *l = links_to(w->links, member);
 
-    if (!link_is_up(l) || !link_takes(l, PEER_MOVE) || m->options.bare)
+    if (!link_is_up(l) || m->options.bare)
         return false;
     m->in_doubt = true;
     if (!await_or_forget(send_wrapped(w, member, m, URGE_UTMOST, &o), most_ms))

@@ -92,7 +92,6 @@ struct joint_keys_grant {
     uint64_t since;   /* keys that the joint node got with a smaller number are void */
     uint64_t number;  /* of the keys in this answer */
     uint32_t ms;      /* length of the grant. 0: there is none */
-    bool lists;       /* the home's SCAN includes the keys that are away: PEER_KNOWS_SCANS */
 };
 
 /* ---- at the home ---- */

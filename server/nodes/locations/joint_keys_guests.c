@@ -145,9 +145,7 @@ bool joint_keys_has_just_arrived(struct joint_keys *j, uint8_t db, struct slice 
 bool joint_keys_is_listed_at_home(struct joint_keys *j, uint8_t db, struct slice name)
 {
     LOCKED(&j->lock);
-    const struct guest *g = find_guest(j, db, name);
-
-    return g != NULL && g->home->lists;
+    return find_guest(j, db, name) != NULL;
 }
 
 enum guest_state joint_keys_needs(struct joint_keys *j, uint8_t db, struct slice name,
@@ -260,7 +258,6 @@ static bool heard(struct joint_keys *j, struct home *h, const struct joint_keys_
     if (grant->since > h->since)
         lose_older(j, h, grant->since);
     h->since = grant->since;
-    h->lists = grant->lists;
     if (is_later) {
         h->heard_us = sent->us[SERVING_TICKS];
         extend(h, grant->ms, sent);

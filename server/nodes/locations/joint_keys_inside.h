@@ -48,7 +48,6 @@ struct home {
     int64_t heard_us;                          /* when the last question that got an answer was sent */
     int64_t ask_at_us;                         /* do not ask for a new grant before this time */
     instant breaker_closes;                    /* see joint_keys_open_breaker() */
-    bool lists;                                /* see struct joint_keys_grant */
 };
 
 struct guest {

@@ -209,19 +209,14 @@ static void parts_of_a_transaction_are_cut_off_completely(void **state)
 
 static void a_nonce_contains_the_features_of_its_node(void **state)
 {
+    static const char marks[] = "my clock\x78\x56\x34\x12\xffnew\0\0\0\0lendjn"; /* as 0.2.0 expects them */
     uint8_t nonce[PEER_NONCE_BYTES] = {1, 2, 3};
-    uint32_t shows = 0;
 
     (void)state;
-    assert_false(peer_nonce_clock(nonce, &shows));
-    assert_int_equal(peer_nonce_knows(nonce), 0);
     peer_nonce_put_clock(nonce, 0x12345678);
-    assert_true(peer_nonce_clock(nonce, &shows));
-    assert_int_equal(shows, 0x12345678);
-    assert_int_equal(peer_nonce_knows(nonce), PEER_KNOWS_FLAGS | PEER_KNOWS_LOANS | PEER_KNOWS_JOINS);
-    nonce[12] = 0; /* a node that has a clock, but knows no further flags */
-    assert_true(peer_nonce_clock(nonce, &shows));
-    assert_int_equal(peer_nonce_knows(nonce), 0);
+    assert_int_equal(peer_nonce_clock(nonce), 0x12345678);
+    assert_memory_equal(nonce, marks, sizeof marks);
+    assert_int_equal(PEER_FEATURES & 0x7ff, 0x7e4); /* older nodes test each of these bits */
 }
 
 int main(void)

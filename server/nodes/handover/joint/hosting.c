@@ -192,7 +192,6 @@ static void drop_orphan(struct worker *w, uint8_t db, struct slice name, int64_t
         retention_drop(w->server, w->exec.local, &key);
 }
 
-/* A home of an older version answers nothing, and cannot have got a note by a failover. */
 static void on_answer(void *arg, struct call *call, const struct call_answer *answer)
 {
     struct question *q = arg;
@@ -216,7 +215,7 @@ static void ask_home(struct question *q)
 {
     struct call_options o = {.kind = PEER_SPARED, .max_wait_ms = MAX_WAIT_MS, .done = on_answer, .arg = q};
 
-    if (!question_may_send(q, PEER_SPARED) ||
+    if (!question_may_send(q) ||
         call_message(q->worker, q->member, (struct slice){q->body, q->len}, &o) == NULL)
         question_free(q);
 }

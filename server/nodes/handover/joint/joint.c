@@ -79,10 +79,8 @@ bool joint_node(struct worker *w, uint16_t *node)
         const struct link *l =
             i != r->self && r->view->members[i].state != VIEW_FAILED ? links_to(w->links, i) : NULL;
 
-        if (l != NULL && l->met && !link_takes(l, PEER_JOIN))
-            return false;
         if (l != NULL && !l->met && l->down_since_ms == 0 && *node != ROUTE_HERE && may_connect(&w->exec))
-            *node = ROUTE_NOBODY; /* wait until that node has told whether it supports this */
+            *node = ROUTE_NOBODY; /* wait until that node has announced its features */
     }
     return true;
 }
@@ -328,13 +326,11 @@ static void take_in(struct worker *w, void *arg, const struct call_answer *answe
     struct slice bytes = answer->end == CALL_ANSWERED ? answer->bytes : (struct slice){0};
     struct joint_keys_grant grant;
     bool valid = cut_grant(&bytes, &grant);
-    uint16_t home = view_find(r->view, &q->to);
     uint8_t db;
 
     /* The home may have died while it retained the item. Its standby will then ask this host. */
     if (q->host != 0 && (answer->end == CALL_LOST || answer->end == CALL_BUSY))
         joint_keys_host_stays(j, w->ticks_ms + HOST_STAYS_LEASES * w->exec.options->cluster_lease_ms);
-    grant.lists = valid && home != NOBODY && link_knows(links_find(w->links, home), PEER_KNOWS_SCANS);
     valid = joint_keys_heard(j, &q->to, valid ? &grant : NULL, &q->sent);
     while (key_name_cut(&keys, &db, &name)) {
         struct key key = store_key_in(w->server->store, db, name);

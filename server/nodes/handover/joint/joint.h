@@ -11,7 +11,7 @@
  *           then for each key: 8 number   1 database   2 length   name
  *           answer: 8 process that answers, then for each key as above, unless it is another process
  *   SPARED  for each key as in JOIN: the joint node does not need it any more
- *           answer: for each key, 1 if it is away or this node cannot tell, else 0. Older nodes send nothing
+ *           answer: for each key, 1 if it is away or this node cannot tell, else 0
  *
  * A JOIN without keys only renews the grant.
  *
@@ -43,7 +43,7 @@ struct routes;
  * should look again soon. Only for keys of slots for which joint_keys_in_slot() returns true. */
 uint16_t joint_place(struct worker *worker, uint8_t db, struct slice name, uint16_t holder);
 /* Finds the joint node; ROUTE_NOBODY: there is none for a moment. Returns false if joint requests are turned
- * off, or if the node does not know them. */
+ * off. */
 bool joint_node(struct worker *worker, uint16_t *node);
 /* Returns true if the joint node lives, but this node has not reached it for a while. No node serves the keys
  * that are away then. */

@@ -66,7 +66,7 @@ uint8_t *question_room(struct question *q, size_t more);
 bool question_key(struct question *q, uint8_t db, struct slice name);
 /* Appends a key to the question of the list that is for this home, or to a new one. */
 void question_add(struct question **list, struct worker *w, uint16_t home, uint8_t db, struct slice name);
-bool question_may_send(const struct question *q, enum peer_kind kind);
+bool question_may_send(const struct question *q);
 /* Sends a JOIN or BACK, which then belongs to the move. `options` needs no `arg`. Returns the number of the
  * move, or 0 if it could not be sent. */
 uint64_t question_send(struct question *q, struct move_options options);

@@ -90,19 +90,19 @@ void question_add(struct question **list, struct worker *w, uint16_t home, uint8
         question_key(q, db, name);
 }
 
-bool question_may_send(const struct question *q, enum peer_kind kind)
+bool question_may_send(const struct question *q)
 {
     const struct link *l;
 
     if (q->member == q->worker->routes.routes->self) /* it has taken over, but has no serving lease yet */
         return false;
     l = links_to(q->worker->links, q->member); /* begins to connect if the link is down */
-    return !q->failed && l != NULL && l->state == LINK_UP && link_takes(l, kind);
+    return !q->failed && link_is_up(l);
 }
 
 uint64_t question_send(struct question *q, struct move_options options)
 {
-    if (!question_may_send(q, options.kind))
+    if (!question_may_send(q))
         return 0;
     options.arg = q;
     options.host = q->host;
@@ -117,7 +117,7 @@ void question_tell(struct question *q)
 {
     struct call_options o = {.kind = PEER_SPARED, .max_wait_ms = SPARED_MAX_WAIT_MS};
 
-    if (q->len > JOINT_PROCESS_BYTES && question_may_send(q, PEER_SPARED))
+    if (q->len > JOINT_PROCESS_BYTES && question_may_send(q))
         (void)call_message(q->worker, q->member, (struct slice){q->body, q->len}, &o);
     question_free(q);
 }

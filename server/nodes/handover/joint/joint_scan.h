@@ -2,8 +2,7 @@
  *
  * SCAN visits one node after the other, so it would miss a key that moves between its home and the joint node
  * meanwhile. Such moves are normal in a healthy cluster. So the home always lists a key, at the place that
- * the key has in its own scan, and the joint node leaves its guests out. (It lists those of a home that does
- * not announce PEER_KNOWS_SCANS.)
+ * the key has in its own scan, and the joint node leaves its guests out.
  *
  * The home knows only the names of the keys that are away. So it sends TYPE for each of them to the joint
  * node, and the request waits for the replies. No key moves because of a SCAN. */

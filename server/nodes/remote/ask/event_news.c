@@ -114,15 +114,13 @@ static void on_told(void *arg, struct call *call, const struct call_answer *answ
         try_again(arg);
 }
 
-/* Tells one node, or tries again when its link is up. */
+/* Tells one node, or tries again later. */
 static void tell(struct links *links, uint16_t member, struct slice message)
 {
     struct call_options options = {
         .kind = PEER_EVENTS, .max_wait_ms = MAX_WAIT_MS, .done = on_told, .arg = links};
-    const struct link *l = links_to(links, member);
 
-    if (link_takes(l, PEER_EVENTS) ? call_message(links->worker, member, message, &options) == NULL
-                                   : !link_is_up(l))
+    if (call_message(links->worker, member, message, &options) == NULL)
         try_again(links);
 }
 

@@ -184,7 +184,7 @@ static void ask_for(struct worker *w, const struct session *s, uint16_t holder, 
                              .max_wait_ms = (uint32_t)option_live(w->exec.options, cluster_lease_ms),
                              .done = on_answer};
 
-    if (l == NULL || l->state != LINK_UP || !link_takes(l, PEER_LEND) || (a = malloc(sizeof *a)) == NULL)
+    if (!link_is_up(l) || (a = malloc(sizeof *a)) == NULL)
         return;
     *a = (struct asking){.worker = w};
     clock_sample_now(&a->answer.sent);

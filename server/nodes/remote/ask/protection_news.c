@@ -183,14 +183,13 @@ struct question {
     struct worker *worker;
     uint64_t generation, number;
     uint16_t member;
-    bool connects; /* it only waits for the link */
     instant asked;
 };
 
 static void note_answer(const struct question *q, const struct call_answer *answer)
 {
     struct knowledge *k = knowledge_of(q->worker);
-    bool is_valid = !q->connects && answer->end == CALL_ANSWERED && answer->bytes.len >= ANSWER_BYTES;
+    bool is_valid = answer->end == CALL_ANSWERED && answer->bytes.len >= ANSWER_BYTES;
     struct peer *p;
 
     k->has_answers = true;
@@ -205,8 +204,6 @@ static void note_answer(const struct question *q, const struct call_answer *answ
     p->is_protected = is_valid && answer->bytes.data[0] == 1;
     p->question = q->number;
     p->asked = q->asked;
-    if (q->connects && answer->end == CALL_ANSWERED)
-        p->asked = (instant){0}; /* the real question follows without a pause */
 }
 
 static void on_answer(void *arg, struct call *call, const struct call_answer *answer)
@@ -216,20 +213,17 @@ static void on_answer(void *arg, struct call *call, const struct call_answer *an
     free(arg);
 }
 
-/* A node that is too old for the question counts as unprotected. */
 static void ask(struct worker *w, struct knowledge *k, uint16_t member)
 {
-    const struct link *l = links_to(w->links, member);
-    struct question *q = !link_is_up(l) || link_takes(l, PEER_PROTECTION) ? malloc(sizeof *q) : NULL;
+    struct question *q = malloc(sizeof *q);
     struct call_options o = {
         .kind = PEER_PROTECTION, .max_wait_ms = MAX_WAIT_MS, .done = on_answer, .arg = q};
 
     if (q == NULL)
         return;
-    *q = (struct question){w, k->generation, ++k->questions, member, !link_is_up(l), w->steady};
+    *q = (struct question){w, k->generation, ++k->questions, member, w->steady};
     counter_add(&w->counters, standby_asked, 1);
-    k->peers[member].is_asked =
-        (q->connects ? call_connect(w, member, &o) : call_message(w, member, (struct slice){0}, &o)) != NULL;
+    k->peers[member].is_asked = call_message(w, member, (struct slice){0}, &o) != NULL;
     if (!k->peers[member].is_asked)
         free(q);
 }

@@ -3,7 +3,6 @@
 #include <stdlib.h>
 
 #include "server/core/node_question.h"
-#include "server/command/operator/effects.h"
 #include "server/command/operator/key_rules_sync.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/remote/link/link.h"
@@ -20,7 +19,7 @@ struct peer {
     struct node_id id;
     uint64_t boots;
     UT_hash_handle hh;
-    bool asking, knows_rules, knows_standbys;
+    bool asking;
     uint64_t told;               /* the generation of this node's rules that it has confirmed; 0: none */
     struct rules_summary theirs; /* generation 0: not known */
 };
@@ -114,14 +113,8 @@ static struct peer *find_or_add(struct worker *w, struct rule_news *n, uint16_t 
 {
     const struct view_member *m = &w->routes.routes->view->members[member];
     struct peer *p = find(n, &m->id);
-    const struct link *l = p != NULL ? links_find(w->links, member) : links_to(w->links, member);
 
-    if (!link_is_up(l) || (p == NULL && (p = add(n, m)) == NULL))
-        return p;
-    /* Just after a restart, the link may still have led to the previous process. */
-    p->knows_rules = link_takes(l, PEER_RULES);
-    p->knows_standbys = link_knows(l, PEER_KNOWS_STANDBYS);
-    return p;
+    return p == NULL && link_is_up(links_to(w->links, member)) ? add(n, m) : p;
 }
 
 /* Messages over different links can overtake each other. */
@@ -136,7 +129,7 @@ bool rule_news_has_compared(struct server *server, const struct view_member *m)
     LOCKED(&server->rule_news->lock);
     const struct peer *p = find_process(server->rule_news, &m->id, routes_boots(m));
 
-    return p != NULL && (!p->knows_rules || p->told != 0);
+    return p != NULL && p->told != 0;
 }
 
 enum peer_standby rule_news_standby_of(struct server *server, const struct view_member *m)
@@ -144,10 +137,9 @@ enum peer_standby rule_news_standby_of(struct server *server, const struct view_
     LOCKED(&server->rule_news->lock);
     const struct peer *p = find_process(server->rule_news, &m->id, routes_boots(m));
 
-    if (p == NULL || (p->knows_standbys && p->theirs.generation == 0))
+    if (p == NULL || p->theirs.generation == 0)
         return PEER_STANDBY_UNKNOWN;
-    return p->knows_standbys && p->theirs.digests[KEY_RULE_STANDBY] != 0 ? PEER_HAS_STANDBY
-                                                                         : PEER_LACKS_STANDBY;
+    return p->theirs.digests[KEY_RULE_STANDBY] != 0 ? PEER_HAS_STANDBY : PEER_LACKS_STANDBY;
 }
 
 /* ---- exchanging ---- */
@@ -213,7 +205,7 @@ static void ask_all(struct worker *w, const struct routes *r, struct slice rules
     for (uint16_t i = 0; i < r->view->member_count; i++) {
         struct peer *p = i != r->self && view_lives(r->view, i) ? find_or_add(w, n, i) : NULL;
 
-        if (p != NULL && !p->asking && p->knows_rules && p->told != generation)
+        if (p != NULL && !p->asking && p->told != generation)
             ask(w, i, p, rules, generation);
     }
 }
@@ -269,29 +261,9 @@ void rule_news_tick(struct worker *w)
 
 /* ---- CONFIG SET ---- */
 
-static bool is_new(struct rule_news *n, const struct view_member *m)
-{
-    LOCKED(&n->lock);
-    const struct peer *p = find_process(n, &m->id, routes_boots(m));
-
-    return p != NULL && p->knows_rules;
-}
-
-static void tell_old_node(struct worker *w, uint16_t member, const struct request *rq)
-{
-    struct call_options o = {.kind = PEER_REQUEST, .flags = PEER_LOCAL, .max_wait_ms = MAX_WAIT_MS};
-
-    for (uint32_t i = 2; i < rq->argc; i += 2) {
-        struct slice words[] = {rq->argv[0], rq->argv[1], rq->argv[i], rq->argv[i + 1]};
-
-        if (config_counts_everywhere(rq->argv[i]))
-            (void)call_begin(w, member, &(struct request){.argv = words, .argc = 4}, &o);
-    }
-}
-
 /* The client's worker does this at once, so that the client's next request finds the new rules at any node.
  */
-void rule_news_tell(struct exec *x, const struct request *rq)
+void rule_news_tell(struct exec *x)
 {
     const struct routes *r = x->worker->routes.routes;
     struct call_options o = {.kind = PEER_RULES, .max_wait_ms = MAX_WAIT_MS};
@@ -300,12 +272,8 @@ void rule_news_tell(struct exec *x, const struct request *rq)
     if (r == NULL || x->asked != NULL) /* an older node tells the others itself */
         return;
     (void)key_rules_put(x->server, &rules);
-    for (uint16_t i = 0; i < r->view->member_count; i++) {
-        if (i == r->self || !view_lives(r->view, i))
-            continue;
-        if (!is_new(x->server->rule_news, &r->view->members[i]))
-            tell_old_node(x->worker, i, rq);
-        else if (!rules.failed)
+    for (uint16_t i = 0; i < r->view->member_count && !rules.failed; i++) {
+        if (i != r->self && view_lives(r->view, i))
             (void)call_message(x->worker, i, (struct slice){rules.data, rules.len}, &o);
     }
     out_free(&rules);

@@ -5,8 +5,8 @@
  * changed. It repeats this until the other node has answered with its own. So nothing is sent while nothing
  * changes.
  *
- * Older nodes do not know this message. They get a client's CONFIG SET as a request, and send theirs in the
- * same way. */
+ * Nodes of 0.2.0 and 0.3.0 pass a client's CONFIG SET on as a request if they have only just met this node.
+ */
 #ifndef CORRAL_RULE_NEWS_H
 #define CORRAL_RULE_NEWS_H
 
@@ -20,13 +20,13 @@ void rule_news_free(struct rule_news **news);
 
 /* Worker 0 calls this regularly. */
 void rule_news_tick(struct worker *worker);
-/* Returns true if this node has compared its rules with that one, or if that is too old for this. Before
- * that, this node must not pull its keys, because it could evict some that should be kept. */
+/* Returns true if this node has compared its rules with that one. Before that, this node must not pull its
+ * keys, because it could evict some that should be kept. */
 bool rule_news_has_compared(struct server *server, const struct view_member *member);
 enum peer_standby { PEER_STANDBY_UNKNOWN, PEER_HAS_STANDBY, PEER_LACKS_STANDBY };
-/* Returns whether that node has the option standby, and a version that can be a standby. */
+/* Returns whether that node has the option standby. */
 enum peer_standby rule_news_standby_of(struct server *server, const struct view_member *member);
 /* Implements hooks.tell_rules. */
-void rule_news_tell(struct exec *x, const struct request *rq);
+void rule_news_tell(struct exec *x);
 
 #endif

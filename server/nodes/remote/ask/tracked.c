@@ -71,10 +71,8 @@ static void add_if_overtaken(struct exec *x, struct slice name)
 /* Returns false if an invalidation may be missing or may have come too early, whatever the table says. */
 static bool is_sure(const struct exec *x, const struct tracked_request *r)
 {
-    /* A node of an older version sends no invalidations. And clients that know the cluster get only the
-     * changes of this node for their prefixes. */
-    return r->told == told_so_far(x) && x->worker->links->old == 0 &&
-           !(has_prefixes(x) && x->session->redirects);
+    /* Clients that know the cluster get only the changes of this node for their prefixes. */
+    return r->told == told_so_far(x) && !(has_prefixes(x) && x->session->redirects);
 }
 
 void tracked_before(struct exec *x, const struct command *c, const struct request *rq)
@@ -367,13 +365,13 @@ static bool look_at(struct links *links, struct link *l, uint16_t member, uint64
         l->tracks = false; /* no client needs invalidations */
     if (l->tracks && !is_before(w->steady, l->heard_until))
         tracked_lost(l);
-    if (l->tracks || version == l->prefixes || (l->state == LINK_UP && !link_takes(l, PEER_WATCH)))
+    if (l->tracks || version == l->prefixes)
         l->unheard_until = (instant){0};
     else
         doubt_prefixes(w, l);
     if (!l->tracks && version == l->prefixes)
         return false;
-    if (l->state == LINK_UP && link_takes(l, PEER_WATCH) && !l->watching &&
+    if (l->state == LINK_UP && !l->watching &&
         (version != l->prefixes || !is_before(w->steady, after(l->watched, pause))))
         ask(links, l, member, version);
     return true;

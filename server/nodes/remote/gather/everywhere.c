@@ -61,7 +61,7 @@ uint64_t scan_next(const struct view *view, uint16_t member, uint64_t at)
     uint64_t number = scan_number(view, member);
     uint16_t next;
 
-    /* A node of an earlier version may return a longer cursor. The rest of its keys is then left out. */
+    /* A longer cursor is malformed. The rest of the keys of its node is then left out. */
     if (at != 0 && at >> CURSOR_BITS == 0)
         return number << CURSOR_BITS | at;
     next = member_from(view, number + 1);
@@ -362,17 +362,6 @@ static bool choose(struct exec *x, const struct gather *g)
 
 /* ---- PUBSUB ---- */
 
-/* Nodes of earlier versions refuse this request, so they are left out. */
-static void leave_out_older(struct gather *g)
-{
-    static const char refused[] = "-ERR other nodes may not ask for this\r\n";
-
-    for (uint32_t i = 0; i < g->parts_len; i++) {
-        if (g->parts[i]->state == ASK_ANSWERED && slice_equals(g->parts[i]->reply, slice_of(refused)))
-            g->parts[i]->state = ASK_GONE;
-    }
-}
-
 bool everywhere_answer(const struct exec *x, uint32_t i, struct slice *answer)
 {
     static const struct slice none;
@@ -434,8 +423,6 @@ bool everywhere_ready(struct exec *x, const struct command *command, struct requ
                                         : !gathered(x, *rq, command->flags & CMD_WRITE))
         return false;
     g = gather_of(x);
-    if (command->asks == ASK_ALL_LIST)
-        leave_out_older(g);
     if (command->asks == ASK_ANY || (command->asks == ASK_ALL_LIST && failed(x, g))) {
         done = command->asks == ASK_ALL_LIST || choose(x, g);
         gather_end(x->session);

@@ -154,7 +154,8 @@ static bool ask(struct exec *x, struct gather *g, const struct request *rq)
     return open;
 }
 
-/* Nodes of older versions refuse WATCH. Returns true if some have, and have to be asked again. */
+/* A node refuses WATCH if the key has not arrived there, but DUMP may still report a miss. Returns true if
+ * some nodes have refused, and have to be asked again. */
 static bool is_refused(struct gather *g)
 {
     bool by_dump = g->by_dump;
@@ -250,7 +251,7 @@ bool expected_leave(struct exec *x, struct transaction *t)
 
 enum { CAS_BYTES = 8 };
 
-/* An expected key in the body of a TRANSACTION. Older versions read only the words, and not the data. */
+/* An expected key in the body of a TRANSACTION. */
 struct written {
     struct slice words[3];
     uint8_t cas[CAS_BYTES];

@@ -9,8 +9,8 @@
  * lost, for example because WATCH was too long ago, EXEC fails although the key has not changed. A new expiry
  * by a memcached client does not count as a change, because memcached does not change the number.
  *
- * Older versions compare hashes of the values. So nodes also exchange these, and use them if one of the nodes
- * does not know the number. Then EXEC does not notice a value that has changed and changed back. */
+ * Nodes also exchange hashes of the values, and use them if there is no number. Then EXEC does not notice a
+ * value that has changed and changed back. */
 #ifndef CORRAL_EXPECTED_H
 #define CORRAL_EXPECTED_H
 

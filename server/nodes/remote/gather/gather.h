@@ -41,10 +41,9 @@ struct gather {
     size_t limit, bytes; /* of all replies together: the allowed and the current number */
     bool over;           /* the replies were longer than `limit` */
     bool abandoned;      /* another node cannot reply yet, and the request must not wait any longer */
-    bool by_dump;    /* for expected.c: a node of an older version has refused WATCH, so it is asked for the
-                        value */
-    bool has_missed; /* for everywhere.c: a node may have gone before it has replied */
-    bool settles;    /* for invalidate_all.c: all nodes have executed it, and are being told so */
+    bool by_dump;        /* for expected.c: a node has refused WATCH, so it is asked for the value */
+    bool has_missed;     /* for everywhere.c: a node may have gone before it has replied */
+    bool settles;        /* for invalidate_all.c: all nodes have executed it, and are being told so */
     /* the handler has already run for the keys on this node, perhaps without success */
     bool here_begun;
     bool once;               /* no part may be executed twice */

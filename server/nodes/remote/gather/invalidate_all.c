@@ -13,8 +13,7 @@
  *
  * Then all members are told that the command is settled, and only after that the client gets its reply. So
  * every node knows that later writes are newer than the command (groups/groups.h). If a node does not
- * receive this message, it drops such items when they move to it, and their keys are misses. Nodes of
- * older versions do not understand the message. */
+ * receive this message, it drops such items when they move to it, and their keys are misses. */
 #include "protocol/cut.h"
 #include "server/core/post.h"
 #include "server/core/state.h"
@@ -108,8 +107,6 @@ bool everywhere_invalidate(struct exec *x, const struct request *rq)
             return false;
         counter_add(x->counters, gather_everywhere, 1);
     }
-    if (is_tag_word(rq->argv[1]))
-        rq->argv[1] = slice_of("tag"); /* nodes of older versions do not know "tags" */
     compare(x, g);
     if (!everywhere_add(x, g))
         return false;

@@ -612,21 +612,11 @@ void calls_end_unsent(struct links *links)
 
 /* ---- beginning ---- */
 
-/* Writes the fields that depend on the version of the other node. One of them is the time until which the
- * request may be executed, by the clock of the other node if that is known. */
+/* Writes the time until which the request may be executed, by the clock of the other node. */
 static void put_time(const struct link *l, struct peer_header *h, instant deadline)
 {
-    instant now = l->links->worker->steady;
-    int64_t left = since(deadline, now).ms;
-
-    if (!link_knows(l, PEER_KNOWS_FLAGS))
-        h->flags &= PEER_FLAGS_OLD;
-    if (l->clock.known) {
-        h->flags |= PEER_BY_CLOCK;
-        h->time_ms = peer_clock_at(&l->clock, deadline, now);
-    } else {
-        h->time_ms = left > 0 ? (uint32_t)left : 1;
-    }
+    h->flags |= PEER_BY_CLOCK;
+    h->time_ms = peer_clock_at(&l->clock, deadline, l->links->worker->steady);
 }
 
 /* Until the link is up, the frames contain their deadline by the clock of this node: see call_room(). */
@@ -724,7 +714,7 @@ struct call *call_room(struct worker *w, uint16_t to, size_t size, const struct 
         return NULL;
     }
     h.id = c->id;
-    if (o->doubt_ms > 0 && o->doubt_ms < o->max_wait_ms && l->clock.known)
+    if (o->doubt_ms > 0 && o->doubt_ms < o->max_wait_ms && l->met)
         deadline = after(w->steady, (span){o->doubt_ms});
     if (o->guard != NULL) {
         h.marks |= PEER_GUARDED;

@@ -43,6 +43,7 @@ const char *handshake_fault_text(enum handshake_fault fault)
     case HANDSHAKE_OK: return "none";
     case HANDSHAKE_NO_FRAME: return "it speaks something else";
     case HANDSHAKE_VERSION: return "it speaks another version of the protocol";
+    case HANDSHAKE_TOO_OLD: return "it runs a version before 0.2.0: upgrade all nodes to 0.2.0 first";
     case HANDSHAKE_CLUSTER: return "it belongs to another cluster";
     case HANDSHAKE_NODE: return "it is another node than expected";
     case HANDSHAKE_KEY: return "it uses a key that is not in our ring";

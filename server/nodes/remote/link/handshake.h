@@ -15,9 +15,9 @@
  * chooses the key, and the asker must have this key in its keyring. So keys can be changed while the cluster
  * runs (cluster/keyring.h).
  *
- * Nodes up to 0.2.0 send no features and no salt, and still older ones do not support encryption. An
- * attacker could change a HELLO or a CHALLENGE on its way, so that each node takes the other for an old
- * one. But the proofs cover the nonces, so the handshake then fails. */
+ * Nodes of 0.2.0 send no features and no salt. An attacker could change a HELLO or a CHALLENGE on its way, so
+ * that each node takes the other for such a node. But the proofs cover the nonces, so the handshake then
+ * fails. */
 #ifndef CORRAL_HANDSHAKE_H
 #define CORRAL_HANDSHAKE_H
 
@@ -46,6 +46,7 @@ enum handshake_fault {
     HANDSHAKE_OK,
     HANDSHAKE_NO_FRAME, /* not the expected frame */
     HANDSHAKE_VERSION,
+    HANDSHAKE_TOO_OLD, /* the other node lacks some of PEER_KNOWS_BASICS */
     HANDSHAKE_CLUSTER,
     HANDSHAKE_NODE, /* another node than the expected one, or this node itself */
     HANDSHAKE_KEY,  /* the other node uses a key that is not in our keyring */

@@ -54,7 +54,6 @@ void link_take_down(struct link *l)
 
     l->links->gone -= l->gone;
     l->gone = false;
-    l->links->old -= l->state == LINK_UP && !link_knows(l, PEER_KNOWS_FLAGS);
     if (l->state == LINK_UP && !l->ends)
         l->serial = ++l->links->serial;
     tracked_lost(l);
@@ -221,8 +220,7 @@ static socklen_t address_of_member(const struct view_member *m, struct sockaddr_
 }
 
 /* Data that the other node does not acknowledge in time must never reach it. Otherwise, the system would
- * try to send it for a quarter of an hour, even after the link was closed, and an old node may not notice
- * that the data is late. */
+ * try to send it for a quarter of an hour, even after the link was closed. */
 static void forget_in_time(struct link *l, int64_t most)
 {
     unsigned ms = (unsigned)(most > LOST_LEAST_MS ? most : LOST_LEAST_MS);
@@ -379,7 +377,7 @@ static void on_up(struct link *l)
     l->state = LINK_UP;
     l->met = true;
     l->was_reset = false;
-    l->links->old += !link_knows(l, PEER_KNOWS_FLAGS);
+    l->is_too_old = false;
     l->retry_ms = 0;
     l->down_since_ms = 0;
     calls_stamp(l);
@@ -392,7 +390,7 @@ static void on_up(struct link *l)
     calls_connected(l, CALL_ANSWERED);
 }
 
-/* Sends the last frame of the handshake. A node up to 0.2.0 shows some features only in its answers. So it
+/* Sends the last frame of the handshake. A node of 0.2.0 differs from an older one only in its answers. So it
  * also gets an empty BATCH, which it refuses without harm, even during CLIENT PAUSE. Returns false if the
  * link has ended. */
 static bool send_proof(struct link *l)
@@ -461,13 +459,29 @@ static bool greeted(struct link *l, const struct peer_header *h, struct slice bo
     }
     l->proof_len = (size_t)(end - l->proof);
     l->clock = (struct peer_clock){0};
-    if (peer_nonce_clock(l->handshake.answerer_nonce, &shows)) {
-        worker_look_at_clock(w);
-        peer_clock_heard(&l->clock, shows, w->steady);
-        (void)peer_clock_answered(&l->clock, shows, l->greeted, w->steady);
-    }
-    l->knows = l->handshake.features | peer_nonce_knows(l->handshake.answerer_nonce);
+    shows = peer_nonce_clock(l->handshake.answerer_nonce);
+    worker_look_at_clock(w);
+    peer_clock_heard(&l->clock, shows, w->steady);
+    (void)peer_clock_answered(&l->clock, shows, l->greeted, w->steady);
+    l->knows = l->handshake.features;
     return l->handshake.seals ? seal(l) : send_proof(l);
+}
+
+/* Handles the answer to the probe of send_proof(). Returns false if the link has ended. */
+static bool probed(struct link *l, const struct peer_header *h)
+{
+    if ((PEER_KNOWS_BASICS & PEER_KNOWS_IN_ANSWER & ~h->knows) == 0) {
+        l->knows = h->knows;
+        on_up(l);
+        return true;
+    }
+    /* link_lost names only the first of several failures, which may have had another reason. */
+    if (!l->is_too_old)
+        log_event(LOG_LEVEL_WARNING, "link_refused", "addr=%s reason=\"%s\"", l->endpoint,
+                  handshake_fault_text(HANDSHAKE_TOO_OLD));
+    l->is_too_old = true;
+    refuse(l, HANDSHAKE_TOO_OLD);
+    return false;
 }
 
 /* Returns true if the handshake has time left, or may take longer because the other node is busy. TCP would
@@ -507,10 +521,8 @@ static bool take_frame(struct link *l, const struct peer_header *h, struct slice
     if (l->state == LINK_GREETING)
         return greeted(l, h, body);
     if (h->kind == PEER_ANSWER) {
-        if (l->state == LINK_PROBING) {
-            l->knows |= h->knows;
-            on_up(l);
-        }
+        if (l->state == LINK_PROBING && !probed(l, h))
+            return false;
         calls_answered(l, h, body, blob);
         return true;
     }

@@ -107,6 +107,7 @@ struct link {
     void (*hand_over)(void *arg, int fd, struct tls_channel *seal);
     void *hand_over_arg;
     bool met;          /* the link was up once */
+    bool is_too_old;   /* the other node was refused for its version, and the log says so */
     uint32_t serial;   /* see links_serial() */
     uint64_t knows;    /* enum peer_knows; complete as soon as the link is up */
     struct out out;    /* frames to send, without those of the handshake */
@@ -212,7 +213,6 @@ struct links {
     /* The writes of broken links (rule 6), and the timer that checks them. */
     struct call *strays;
     struct timer strays_timer;
-    uint32_t old; /* number of links that are up, to nodes that do not understand all flags */
     /* What other modules keep for each worker. Only the module that defines a type uses its fields. */
     struct notice *notices; /* for notice.c: those that wait for the next link */
     struct hints *hints;    /* for hints.c */

@@ -26,7 +26,6 @@ enum {
 };
 
 struct peer_clock {
-    bool known;
     uint32_t ahead; /* compared with the steady clock of this node, in milliseconds that wrap around */
     instant heard;
     uint32_t ahead_most; /* like `ahead`, but the upper limit (rule 3) */
@@ -42,7 +41,6 @@ static inline bool peer_clock_is_old(const struct peer_clock *c, instant steady)
 /* Stores the time that the other node has reported. `steady` must have been read after the report arrived. */
 static inline void peer_clock_heard(struct peer_clock *c, uint32_t shows, instant steady)
 {
-    c->known = true;
     c->ahead = shows - (uint32_t)steady.ms;
     c->heard = steady;
 }

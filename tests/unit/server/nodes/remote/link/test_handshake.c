@@ -95,17 +95,13 @@ static void the_other_node_reports_its_clock(void **state)
 {
     struct side a = side_of('a', "ours"), b = side_of('b', "ours");
     struct frame f[3];
-    uint32_t shows = 0;
 
     (void)state;
     b.self.steady.ms = (INT64_C(7) << 32) + 12345;
     say_hello(&a, &b, &f[0]);
     assert_int_equal(greet(&b, &f[0], &f[1]), HANDSHAKE_OK);
     assert_int_equal(challenge(&a, &f[1], &f[2]), HANDSHAKE_OK);
-    assert_true(peer_nonce_clock(a.handshake.answerer_nonce, &shows));
-    assert_int_equal(shows, 12345);
-    /* a node without support for clocks has sent it */
-    assert_false(peer_nonce_clock(a.handshake.asker_nonce, &shows));
+    assert_int_equal(peer_nonce_clock(a.handshake.answerer_nonce), 12345);
     secrets_free(&a.self.secrets);
     secrets_free(&b.self.secrets);
 }
