@@ -44,13 +44,13 @@ static bool is_self(const struct cluster *c, const struct holder *process)
 
 static void set_promotion(struct cluster *c, unsigned g, const struct holder *dead, enum promotion promotion)
 {
-    struct failover *h = &c->leases->failover[g];
+    struct failover *failover = &c->leases->failover[g];
 
-    if (h->promotion != PROMOTION_NONE)
-        c->hooks.takes_over(c->hooks.owner, g, &h->predecessor, PROMOTION_NONE);
-    h->promotion = promotion;
-    h->predecessor = *dead;
-    h->items = c->leases->serving_leases[g].items;
+    if (failover->promotion != PROMOTION_NONE)
+        c->hooks.takes_over(c->hooks.owner, g, &failover->predecessor, PROMOTION_NONE);
+    failover->promotion = promotion;
+    failover->predecessor = *dead;
+    failover->items = c->leases->serving_leases[g].items;
     if (promotion != PROMOTION_NONE)
         c->hooks.takes_over(c->hooks.owner, g, dead, promotion);
 }
@@ -66,10 +66,10 @@ static bool has_saved(const struct cluster *c, const struct holder *holder)
 }
 
 static bool has_manifest_entry(const struct cluster *c, unsigned g, const struct holder *process,
-                               struct manifest_entry *b)
+                               struct manifest_entry *entry)
 {
     return is_dead(c, process) && !has_saved(c, process) &&
-           c->hooks.manifest_entry(c->hooks.owner, process, g, b);
+           c->hooks.manifest_entry(c->hooks.owner, process, g, entry);
 }
 
 /* Finds the replica with which this node may claim the granule. The table of holders may name a recipient
@@ -77,7 +77,7 @@ static bool has_manifest_entry(const struct cluster *c, unsigned g, const struct
 static bool find_replica(const struct cluster *c, unsigned g, struct claim *claim)
 {
     const struct held *held = holders_at(c->table, g);
-    const struct failover *h = &c->leases->failover[g];
+    const struct failover *failover = &c->leases->failover[g];
 
     *claim = (struct claim){.dead = held->holder, .has_replica = true};
     if (!has_manifest_entry(c, g, &held->holder, &claim->manifest_entry)) {
@@ -86,7 +86,7 @@ static bool find_replica(const struct cluster *c, unsigned g, struct claim *clai
             claim->manifest_entry.recipient.boots > 0)
             return false;
     }
-    return data_epoch_compare(&h->refused, &claim->manifest_entry.data_epoch) != 0;
+    return data_epoch_compare(&failover->refused, &claim->manifest_entry.data_epoch) != 0;
 }
 
 bool leases_may_take_over(const struct cluster *c, unsigned g)
@@ -105,20 +105,20 @@ bool failover_will_claim(const struct cluster *c, unsigned g)
 /* All threads must know that the old items are invalid, like in leases_begin_empty(). */
 static void begin(struct cluster *c, unsigned g, const struct claim *claim)
 {
-    struct failover *h = &c->leases->failover[g];
-    struct serving_lease *t = &c->leases->serving_leases[g];
+    struct failover *failover = &c->leases->failover[g];
+    struct serving_lease *lease = &c->leases->serving_leases[g];
     uint64_t rank = claim->manifest_entry.data_epoch.number +
                     (uint64_t)NUMBERS_PER_FENCE * claim->manifest_entry.fence_count;
 
-    CHECK(!t->serving && claim->manifest_entry.data_epoch.number > 0);
+    CHECK(!lease->serving && claim->manifest_entry.data_epoch.number > 0);
     if (!cluster_settled(c))
         return;
-    if (rank > t->highest.number)
-        t->highest = (struct data_epoch){.number = rank};
-    h->claim = *claim;
-    h->claim_us = cluster_now(c);
-    h->offer = (struct claim){0};
-    serving_lease_take_over(&c->leases->terms, t, &h->claim.manifest_entry.data_epoch);
+    if (rank > lease->highest.number)
+        lease->highest = (struct data_epoch){.number = rank};
+    failover->claim = *claim;
+    failover->claim_us = cluster_now(c);
+    failover->offer = (struct claim){0};
+    serving_lease_take_over(&c->leases->terms, lease, &failover->claim.manifest_entry.data_epoch);
 }
 
 /* Returns true if the holder is dead, but may still return with its items. */
@@ -139,11 +139,12 @@ bool failover_decide(struct cluster *c, unsigned g)
     if (!standbys_exist(c))
         return false;
     if (find_replica(c, g, &claim)) {
-        struct failover *h = &c->leases->failover[g];
+        struct failover *failover = &c->leases->failover[g];
 
-        if (h->found_us < since_us) /* as a recipient, it may have wanted the granule before the death */
-            h->found_us = cluster_now(c);
-        if (!claim.manifest_entry.is_second || have_passed(c, h->found_us, SECOND_WAITS))
+        if (failover->found_us <
+            since_us) /* as a recipient, it may have wanted the granule before the death */
+            failover->found_us = cluster_now(c);
+        if (!claim.manifest_entry.is_second || have_passed(c, failover->found_us, SECOND_WAITS))
             begin(c, g, &claim);
         return true;
     }
@@ -174,14 +175,14 @@ bool failover_decide(struct cluster *c, unsigned g)
  * would. */
 bool failover_receive(struct cluster *c, unsigned g, const struct data_epoch *transfer)
 {
-    struct serving_lease *t = &c->leases->serving_leases[g];
+    struct serving_lease *lease = &c->leases->serving_leases[g];
 
-    if (serving_lease_receive(t, transfer)) {
+    if (serving_lease_receive(lease, transfer)) {
         if (c->leases->failover != NULL)
             c->leases->failover[g].transfer = *transfer;
         return true;
     }
-    if (!standbys_exist(c) || t->serving || c->pull[g].boots == 0 ||
+    if (!standbys_exist(c) || lease->serving || c->pull[g].boots == 0 ||
         data_epoch_compare(transfer, &c->leases->failover[g].refused_offer) == 0)
         return false;
     begin(c, g,
@@ -193,48 +194,51 @@ bool failover_receive(struct cluster *c, unsigned g, const struct data_epoch *tr
 /* Returns true if the claim has only failed because a holder that counts as dead still renews its leases. */
 static bool may_succeed_later(const struct cluster *c, unsigned g)
 {
-    const struct serving_lease *t = &c->leases->serving_leases[g];
+    const struct serving_lease *lease = &c->leases->serving_leases[g];
     bool is_held = false;
 
     for (unsigned v = 0; v < c->leases->terms.voters; v++)
-        is_held |= t->words[v].said == SAID_HELD;
-    return is_held && !serving_lease_is_hopeless(&c->leases->terms, t) && awaits_holder(c, g);
+        is_held |= lease->words[v].said == SAID_HELD;
+    return is_held && !serving_lease_is_hopeless(&c->leases->terms, lease) && awaits_holder(c, g);
 }
 
 bool failover_give_up(struct cluster *c, unsigned g, enum serving_lease_advice advice)
 {
-    struct serving_lease *t = &c->leases->serving_leases[g];
-    struct failover *h;
+    struct serving_lease *lease = &c->leases->serving_leases[g];
+    struct failover *failover;
     int64_t since_us;
 
-    if (t->copied.number == 0)
+    if (lease->copied.number == 0)
         return false;
-    CHECK(!t->serving); /* after a withdrawal, the voters vouch for the former holder again */
-    h = &c->leases->failover[g];
+    CHECK(!lease->serving); /* after a withdrawal, the voters vouch for the former holder again */
+    failover = &c->leases->failover[g];
     if (!leases_reach_most(c))
-        h->claim_us = cluster_now(c);
-    if (advice == SERVING_LEASE_GO_ON && !have_passed(c, h->claim_us, CLAIM_LASTS))
+        failover->claim_us = cluster_now(c);
+    if (advice == SERVING_LEASE_GO_ON && !have_passed(c, failover->claim_us, CLAIM_LASTS))
         return false;
     /* A holder that is back may fail again. */
-    if (h->claim.is_transfer || (cluster_life(c, &h->claim.dead) != HOLDER_LIVES && !may_succeed_later(c, g)))
-        *(h->claim.has_replica ? &h->refused : &h->refused_offer) = t->copied;
-    since_us = h->claim.has_replica ? h->claim_us : 1; /* the others have had their turn before an offer */
-    c->leases->released[g] = h->withdrawn = t->data_epoch;
-    h->withdraws_us = cluster_now(c) + WITHDRAWAL_LEASES * c->options.lease_us;
-    serving_lease_drop(t);
-    t->since_us = since_us;
+    if (failover->claim.is_transfer ||
+        (cluster_life(c, &failover->claim.dead) != HOLDER_LIVES && !may_succeed_later(c, g)))
+        *(failover->claim.has_replica ? &failover->refused : &failover->refused_offer) = lease->copied;
+    since_us = failover->claim.has_replica ? failover->claim_us
+                                           : 1; /* the others have had their turn before an offer */
+    c->leases->released[g] = failover->withdrawn = lease->data_epoch;
+    failover->withdraws_us = cluster_now(c) + WITHDRAWAL_LEASES * c->options.lease_us;
+    serving_lease_drop(lease);
+    lease->since_us = since_us;
     leases_soon(c);
     return true;
 }
 
 void failover_won(struct cluster *c, unsigned g)
 {
-    struct failover *h = &c->leases->failover[g];
-    struct holder source = h->claim.manifest_entry.source;
-    bool was_donor = is_self(c, &source) && holder_equals(&c->given[g], &h->claim.dead);
+    struct failover *failover = &c->leases->failover[g];
+    struct holder source = failover->claim.manifest_entry.source;
+    bool was_donor = is_self(c, &source) && holder_equals(&c->given[g], &failover->claim.dead);
 
-    CHECK(data_epoch_compare(&c->leases->serving_leases[g].copied, &h->claim.manifest_entry.data_epoch) == 0);
-    if (was_donor && h->claim.manifest_entry.lacks_flush)
+    CHECK(data_epoch_compare(&c->leases->serving_leases[g].copied,
+                             &failover->claim.manifest_entry.data_epoch) == 0);
+    if (was_donor && failover->claim.manifest_entry.lacks_flush)
         loss_expect(c, g);
     else if (was_donor) /* the items that the dead node has not pulled are valid again */
         c->leases->serving_leases[g].items = c->leases->yielded[g].items;
@@ -242,15 +246,17 @@ void failover_won(struct cluster *c, unsigned g)
     if (is_self(c, &source) || cluster_life(c, &source) != HOLDER_LIVES)
         source = nobody;
     claims_won(c, g, &source);
-    if (h->claim.has_replica) {
-        c->leases->succeeded = h->claim.dead;
+    if (failover->claim.has_replica) {
+        c->leases->succeeded = failover->claim.dead;
         c->leases->succeeded_us = cluster_now(c);
     }
-    h->transfer = h->claim.is_transfer ? h->claim.manifest_entry.data_epoch : (struct data_epoch){0};
-    h->awaits_us = 0;
-    h->pulls_replica = false;
+    failover->transfer =
+        failover->claim.is_transfer ? failover->claim.manifest_entry.data_epoch : (struct data_epoch){0};
+    failover->awaits_us = 0;
+    failover->pulls_replica = false;
     /* After an offer, this node may still have a stale replica of the dead node. */
-    set_promotion(c, g, &h->claim.dead, h->claim.has_replica ? PROMOTION_SERVED : PROMOTION_NONE);
+    set_promotion(c, g, &failover->claim.dead,
+                  failover->claim.has_replica ? PROMOTION_SERVED : PROMOTION_NONE);
 }
 
 bool failover_bring(const struct cluster *c, unsigned g)
@@ -287,13 +293,13 @@ static bool waits(const struct cluster *c, int64_t *since_us, bool holds, int qu
 
 bool failover_await_offer(struct cluster *c, unsigned g)
 {
-    struct failover *h;
+    struct failover *failover;
 
     if (!standbys_exist(c))
         return false;
-    h = &c->leases->failover[g];
-    h->pulls_replica = h->pulls_replica && c->pull[g].boots > 0;
-    return waits(c, &h->awaits_us, is_dead(c, &c->pull[g]) && !h->pulls_replica, OTHERS_WAIT,
+    failover = &c->leases->failover[g];
+    failover->pulls_replica = failover->pulls_replica && c->pull[g].boots > 0;
+    return waits(c, &failover->awaits_us, is_dead(c, &c->pull[g]) && !failover->pulls_replica, OTHERS_WAIT,
                  wait_for_return_us(c, &c->pull[g]));
 }
 
@@ -306,11 +312,12 @@ bool failover_await_successor(struct cluster *c, unsigned g)
 
 void failover_follow(struct cluster *c, unsigned g)
 {
-    const struct failover *h = standbys_exist(c) ? &c->leases->failover[g] : NULL;
+    const struct failover *failover = standbys_exist(c) ? &c->leases->failover[g] : NULL;
 
-    if (h != NULL && (h->promotion == PROMOTION_OFFERED
-                          ? c->given[g].boots == 0
-                          : failover_bring(c, g) && h->items != c->leases->serving_leases[g].items))
+    if (failover != NULL &&
+        (failover->promotion == PROMOTION_OFFERED
+             ? c->given[g].boots == 0
+             : failover_bring(c, g) && failover->items != c->leases->serving_leases[g].items))
         set_promotion(c, g, &nobody, PROMOTION_NONE);
 }
 
@@ -321,16 +328,16 @@ void failover_follow(struct cluster *c, unsigned g)
 static bool accepts_replica(struct cluster *c, const struct grant_item *item)
 {
     unsigned g = item->granule;
-    struct failover *h = &c->leases->failover[g];
-    struct serving_lease *t = &c->leases->serving_leases[g];
+    struct failover *failover = &c->leases->failover[g];
+    struct serving_lease *lease = &c->leases->serving_leases[g];
 
-    if (h->awaits_us == 0 || !is_dead(c, &c->pull[g]) ||
+    if (failover->awaits_us == 0 || !is_dead(c, &c->pull[g]) ||
         item->mark < c->hooks.fence_count(c->hooks.owner, &c->pull[g]))
         return false;
-    if (t->data_epoch.number == 0 ? !serving_lease_receive(t, &item->data_epoch)
-                                  : data_epoch_compare(&h->transfer, &item->data_epoch) != 0)
+    if (lease->data_epoch.number == 0 ? !serving_lease_receive(lease, &item->data_epoch)
+                                      : data_epoch_compare(&failover->transfer, &item->data_epoch) != 0)
         return false;
-    h->awaits_us = 0;
+    failover->awaits_us = 0;
     cluster_changed(c, CLUSTER_CLAIMED, NULL);
     leases_soon(c);
     return true;
@@ -339,18 +346,18 @@ static bool accepts_replica(struct cluster *c, const struct grant_item *item)
 static void hear(struct cluster *c, const struct holder *from, const struct grant_item *item)
 {
     unsigned g = item->granule;
-    struct failover *h = &c->leases->failover[g];
+    struct failover *failover = &c->leases->failover[g];
     struct holder dead = c->pull[g];
 
     if (item->flags == GRANT_UNUSED) {
-        if (holder_equals(from, &h->stale_donor))
+        if (holder_equals(from, &failover->stale_donor))
             return;
-        h->offer = (struct claim){.dead = holders_at(c->table, g)->holder,
-                                  .manifest_entry = {.data_epoch = item->data_epoch, .source = *from}};
+        failover->offer = (struct claim){.dead = holders_at(c->table, g)->holder,
+                                         .manifest_entry = {.data_epoch = item->data_epoch, .source = *from}};
     } else if (accepts_replica(c, item)) {
-        h->pulls_replica = !is_self(c, from);
-        c->pull[g] = h->pulls_replica ? *from : nobody;
-        if (!h->pulls_replica)
+        failover->pulls_replica = !is_self(c, from);
+        c->pull[g] = failover->pulls_replica ? *from : nobody;
+        if (!failover->pulls_replica)
             set_promotion(c, g, &dead, PROMOTION_PULLED);
     }
 }
@@ -371,17 +378,18 @@ void failover_message(struct cluster *c, const struct message_sender *from, cons
 
 /* A replica is offered only once, and not while the recipient may use an earlier one. Returns true if the
  * offer is open. This node then counts as the donor. */
-static bool stands_in(struct cluster *c, unsigned g, const struct manifest_entry *b)
+static bool stands_in(struct cluster *c, unsigned g, const struct manifest_entry *entry)
 {
     const struct held *held = holders_at(c->table, g);
-    struct failover *h = &c->leases->failover[g];
+    struct failover *failover = &c->leases->failover[g];
 
-    if (data_epoch_compare(&h->offered, &b->data_epoch) == 0 && h->offered_fence_count == b->fence_count)
-        return h->promotion == PROMOTION_OFFERED;
-    if (h->promotion == PROMOTION_OFFERED)
+    if (data_epoch_compare(&failover->offered, &entry->data_epoch) == 0 &&
+        failover->offered_fence_count == entry->fence_count)
+        return failover->promotion == PROMOTION_OFFERED;
+    if (failover->promotion == PROMOTION_OFFERED)
         return false;
-    h->offered = b->data_epoch;
-    h->offered_fence_count = b->fence_count;
+    failover->offered = entry->data_epoch;
+    failover->offered_fence_count = entry->fence_count;
     c->given[g] = held->holder;
     c->leases->yielded[g] = (struct yielded){0};
     set_promotion(c, g, &held->source, PROMOTION_OFFERED);
@@ -393,13 +401,13 @@ static bool stands_in(struct cluster *c, unsigned g, const struct manifest_entry
 static bool offers_replica(struct cluster *c, unsigned g, struct grant_item *item)
 {
     const struct held *held = holders_at(c->table, g);
-    struct manifest_entry b;
+    struct manifest_entry entry;
 
-    if (cluster_life(c, &held->holder) != HOLDER_LIVES || !has_manifest_entry(c, g, &held->source, &b) ||
-        !holder_equals(&b.recipient, &held->holder) ||
-        (is_self(c, &held->holder) ? c->leases->failover[g].awaits_us == 0 : !stands_in(c, g, &b)))
+    if (cluster_life(c, &held->holder) != HOLDER_LIVES || !has_manifest_entry(c, g, &held->source, &entry) ||
+        !holder_equals(&entry.recipient, &held->holder) ||
+        (is_self(c, &held->holder) ? c->leases->failover[g].awaits_us == 0 : !stands_in(c, g, &entry)))
         return false;
-    *item = (struct grant_item){.granule = g, .data_epoch = b.data_epoch, .mark = b.fence_count};
+    *item = (struct grant_item){.granule = g, .data_epoch = entry.data_epoch, .mark = entry.fence_count};
     item->data_epoch.transfers++;
     return true;
 }
@@ -441,14 +449,14 @@ static void send_offers(struct cluster *c, const struct node_id **to, const stru
 /* Returns true if the granule waits for an absent node, although a standby would have taken over by now. */
 static bool note_absence(struct cluster *c, unsigned g)
 {
-    struct failover *h = &c->leases->failover[g];
+    struct failover *failover = &c->leases->failover[g];
 
     if (c->state.view->holder[g] != NOBODY || !is_dead(c, &holders_at(c->table, g)->holder))
-        h->missing_us = 0;
-    else if (h->missing_us == 0 || !c->leases->has_quorum) /* this node may be the absent one */
-        h->missing_us = cluster_now(c);
-    return (awaits_holder(c, g) && have_passed(c, h->missing_us, CLAIM_LASTS)) ||
-           (h->awaits_us != 0 && have_passed(c, h->awaits_us, CLAIM_LASTS));
+        failover->missing_us = 0;
+    else if (failover->missing_us == 0 || !c->leases->has_quorum) /* this node may be the absent one */
+        failover->missing_us = cluster_now(c);
+    return (awaits_holder(c, g) && have_passed(c, failover->missing_us, CLAIM_LASTS)) ||
+           (failover->awaits_us != 0 && have_passed(c, failover->awaits_us, CLAIM_LASTS));
 }
 
 bool failover_round(struct cluster *c)
@@ -462,15 +470,16 @@ bool failover_round(struct cluster *c)
         return false;
     c->leases->awaited = 0;
     for (unsigned g = 0; g < granules_of(c); g++) {
-        struct failover *h = &c->leases->failover[g];
+        struct failover *failover = &c->leases->failover[g];
 
-        if (holder_equals(&h->stale_donor, &holders_at(c->table, g)->holder)) /* it has new items now */
-            h->stale_donor = nobody;
+        if (holder_equals(&failover->stale_donor,
+                          &holders_at(c->table, g)->holder)) /* it has new items now */
+            failover->stale_donor = nobody;
         c->leases->awaited += note_absence(c, g);
         failover_follow(c, g);
         to[g] = offer_for(c, g, &items[g]);
-        is_urgent |= to[g] != NULL || h->awaits_us != 0;
-        if (h->awaits_us != 0 || h->lost_recipient_us != 0)
+        is_urgent |= to[g] != NULL || failover->awaits_us != 0;
+        if (failover->awaits_us != 0 || failover->lost_recipient_us != 0)
             cluster_publish_soon(c); /* claims_sources() ends these waits */
         if (to[g] != NULL && node_id_equals(to[g], &c->self)) {
             hear(c, &self, &items[g]);

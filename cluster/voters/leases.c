@@ -159,36 +159,36 @@ void leases_look(struct cluster *c)
 
     l->end_us = NEVER_US;
     for (unsigned g = 0; g < granules_of(c); g++) {
-        struct serving_lease *t = &l->serving_leases[g];
+        struct serving_lease *lease = &l->serving_leases[g];
 
-        if (l->bound && !t->serving && !l->served[g] && l->until_us[g] == 0)
+        if (l->bound && !lease->serving && !l->served[g] && l->until_us[g] == 0)
             continue;
-        serving_lease_lapse(&l->terms, t, now);
+        serving_lease_lapse(&l->terms, lease, now);
         if (!l->bound)
             l->until_us[g] = now + UNBOUND_US;
         else if (!is_yielding(c, g))
-            l->until_us[g] = serving_lease_until(&l->terms, t);
+            l->until_us[g] = serving_lease_until(&l->terms, lease);
         if (l->bound && l->expiry_us != 0 && l->until_us[g] > l->expiry_us)
             l->until_us[g] = l->expiry_us;
-        if (t->serving && l->until_us[g] < l->end_us)
+        if (lease->serving && l->until_us[g] < l->end_us)
             l->end_us = l->until_us[g];
-        if (t->serving == l->served[g])
+        if (lease->serving == l->served[g])
             continue;
-        l->served[g] = t->serving;
-        c->counters.leases_begun += t->serving;
-        c->counters.leases_ended += !t->serving;
-        if (t->serving) {
+        l->served[g] = lease->serving;
+        c->counters.leases_begun += lease->serving;
+        c->counters.leases_ended += !lease->serving;
+        if (lease->serving) {
             l->from_file[g] = false;
-            if (t->copied.number > 0)
+            if (lease->copied.number > 0)
                 failover_won(c, g);
             else
                 claims_won(c, g, NULL);
-            t->copied = (struct data_epoch){0};
+            lease->copied = (struct data_epoch){0};
         }
-        if (!t->serving && l->bound && c->pull[g].boots > 0 && !standbys_exist(c))
+        if (!lease->serving && l->bound && c->pull[g].boots > 0 && !standbys_exist(c))
             /* The items that have arrived stay; the others might be older than these when they arrive. */
             cluster_pulled(c, (uint16_t)g);
-        cluster_changed(c, t->serving ? CLUSTER_CLAIMED : CLUSTER_LAPSED, NULL);
+        cluster_changed(c, lease->serving ? CLUSTER_CLAIMED : CLUSTER_LAPSED, NULL);
         /* A voter vouches only from the second question on, and this node has to ask again for leases that
          * have ended. */
         leases_soon(c);
@@ -312,14 +312,14 @@ bool leases_may_yield(const struct cluster *c, unsigned g)
 static bool claim_saved(struct cluster *c, unsigned g, int64_t now)
 {
     struct leases *l = c->leases;
-    struct serving_lease *t = &l->serving_leases[g];
+    struct serving_lease *lease = &l->serving_leases[g];
 
-    if (serving_lease_is_hopeless(&l->terms, t) || now >= leases_held_until_us(c)) {
+    if (serving_lease_is_hopeless(&l->terms, lease) || now >= leases_held_until_us(c)) {
         l->from_file[g] = false;
         return false;
     }
-    if (serving_lease_is_outbid(&l->terms, t, now) && now - t->since_us >= c->options.lease_us)
-        serving_lease_raise_epoch(&l->terms, t);
+    if (serving_lease_is_outbid(&l->terms, lease, now) && now - lease->since_us >= c->options.lease_us)
+        serving_lease_raise_epoch(&l->terms, lease);
     return true;
 }
 
@@ -328,36 +328,36 @@ static bool claim_saved(struct cluster *c, unsigned g, int64_t now)
 static void review(struct cluster *c, unsigned g, bool calm, int64_t now)
 {
     struct leases *l = c->leases;
-    struct serving_lease *t = &l->serving_leases[g];
+    struct serving_lease *lease = &l->serving_leases[g];
     enum serving_lease_advice advice;
 
     /* The items of this node will be saved, or come from a file and wait until it knows the others. */
     if ((c->left && l->will_save) || (l->from_file[g] && !c->learned))
         return;
-    if (t->serving && !(c->left && !c->dirty)) {
+    if (lease->serving && !(c->left && !c->dirty)) {
         if (manifest_must_outbid(c, g, now))
-            serving_lease_raise_epoch(&l->terms, t);
+            serving_lease_raise_epoch(&l->terms, lease);
         return;
     }
     /* The voters may already have granted this node's claim as a standby, even if the holder is back. */
-    if (!claims_wants(c, g, calm) && (t->copied.number == 0 || c->left)) {
-        l->released[g] = t->data_epoch;
+    if (!claims_wants(c, g, calm) && (lease->copied.number == 0 || c->left)) {
+        l->released[g] = lease->data_epoch;
         l->from_file[g] = false;
-        serving_lease_drop(t);
+        serving_lease_drop(lease);
         return;
     }
-    if (t->data_epoch.number == 0) {
-        t->since_us = t->since_us > 0 ? t->since_us : now;
+    if (lease->data_epoch.number == 0) {
+        lease->since_us = lease->since_us > 0 ? lease->since_us : now;
         if (failover_decide(c, g))
             return;
         /* If the previous holder has not answered for so long, its items are given up. */
-        if (leases_donor(c, g)->boots == 0 || now - t->since_us >= c->options.lease_us)
+        if (leases_donor(c, g)->boots == 0 || now - lease->since_us >= c->options.lease_us)
             leases_begin_empty(c, g);
         return;
     }
     if ((l->from_file[g] && claim_saved(c, g, now)) || wait_for_voters(c, g, now))
         return;
-    advice = now < l->rest_us[g] ? SERVING_LEASE_GO_ON : serving_lease_advice(&l->terms, t, now);
+    advice = now < l->rest_us[g] ? SERVING_LEASE_GO_ON : serving_lease_advice(&l->terms, lease, now);
     if (failover_give_up(c, g, advice))
         return;
     switch (advice) {
@@ -365,7 +365,7 @@ static void review(struct cluster *c, unsigned g, bool calm, int64_t now)
     case SERVING_LEASE_RAISE_EPOCH: return;
     case SERVING_LEASE_BEGIN: leases_begin_empty(c, g); return;
     case SERVING_LEASE_RELEASE:
-        l->released[g] = serving_lease_release(t);
+        l->released[g] = serving_lease_release(lease);
         l->rest_us[g] = now + cluster_jitter(c, c->options.lease_us / 2);
         return;
     }

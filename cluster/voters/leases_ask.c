@@ -61,13 +61,14 @@ static enum turn whose_turn(const struct cluster *c)
 
 static bool has_turn(const struct cluster *c, unsigned g, enum turn turn)
 {
-    const struct serving_lease *t = &c->leases->serving_leases[g];
+    const struct serving_lease *lease = &c->leases->serving_leases[g];
 
-    if (!t->keeps && wait_for_late_holder(c, g))
+    if (!lease->keeps && wait_for_late_holder(c, g))
         return false;
-    if (turn == TURN_ALL || t->serving || c->leases->from_file[g])
+    if (turn == TURN_ALL || lease->serving || c->leases->from_file[g])
         return true;
-    if (t->copied.number > 0 && !c->leases->failover[g].claim.is_transfer) /* also if the holder is back */
+    if (lease->copied.number > 0 &&
+        !c->leases->failover[g].claim.is_transfer) /* also if the holder is back */
         return turn >= TURN_STANDBYS;
     return cluster_life(c, &holders_at(c->table, g)->holder) != HOLDER_DEAD && turn >= TURN_HOLDERS;
 }
@@ -229,22 +230,22 @@ void leases_ask_voter(struct cluster *c, unsigned voter)
     put(c, voter, &w, room, GRANT_ASK, NULL);
     turn = whose_turn(c);
     for (unsigned g = 0; g < granules_of(c); g++) {
-        struct serving_lease *t = &l->serving_leases[g];
+        struct serving_lease *lease = &l->serving_leases[g];
         struct grant_request q;
-        if (t->data_epoch.number == 0 || t->copied.number > 0 || manifest_holds_back(c, g) || !c->learned ||
-            renewal.asked_us < l->rest_us[g] || (!all && serving_lease_mark(&l->terms, t, voter) != 0) ||
-            !has_turn(c, g, turn))
+        if (lease->data_epoch.number == 0 || lease->copied.number > 0 || manifest_holds_back(c, g) ||
+            !c->learned || renewal.asked_us < l->rest_us[g] ||
+            (!all && serving_lease_mark(&l->terms, lease, voter) != 0) || !has_turn(c, g, turn))
             continue;
-        q = serving_lease_question(&l->terms, t, g, voter, cluster_now(c));
+        q = serving_lease_question(&l->terms, lease, g, voter, cluster_now(c));
         put(c, voter, &w, room, GRANT_ASK,
             &(struct grant_item){g, q.serving ? GRANT_FLAG_SERVING : 0, q.data_epoch, q.mark});
     }
     put(c, voter, &w, room, GRANT_ASK, NULL);
     for (unsigned g = 0; l->failover != NULL && g < granules_of(c); g++) {
-        const struct serving_lease *t = &l->serving_leases[g];
-        if (t->copied.number > 0 && t->data_epoch.transfers == 0 && has_turn(c, g, turn))
+        const struct serving_lease *lease = &l->serving_leases[g];
+        if (lease->copied.number > 0 && lease->data_epoch.transfers == 0 && has_turn(c, g, turn))
             put(c, voter, &w, room, GRANT_TAKE_OVER,
-                &(struct grant_item){g, 0, t->copied, t->data_epoch.number});
+                &(struct grant_item){g, 0, lease->copied, lease->data_epoch.number});
     }
     put(c, voter, &w, room, GRANT_TAKE_OVER, NULL);
 }

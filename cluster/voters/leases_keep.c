@@ -26,10 +26,10 @@ enum { HOLD_LEASES = 15 };
  * them as soon as a view says that this node serves the granule. `items` is the number in the last view. */
 static bool has_valid_items(const struct cluster *c, unsigned g)
 {
-    const struct serving_lease *t = &c->leases->serving_leases[g];
+    const struct serving_lease *lease = &c->leases->serving_leases[g];
 
-    return t->keeps && t->copied.number == 0 && t->items == c->leases->items[g] &&
-           (!t->serving || c->state.view->holder[g] == c->state.self);
+    return lease->keeps && lease->copied.number == 0 && lease->items == c->leases->items[g] &&
+           (!lease->serving || c->state.view->holder[g] == c->state.self);
 }
 
 /* From now on, no view changes what this node serves. So no lease may begin for invalid items: they would be

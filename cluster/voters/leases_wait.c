@@ -79,12 +79,12 @@ static bool absent_voters_are_gone(const struct cluster *c)
 static bool is_undecided(const struct cluster *c, unsigned g, int64_t now)
 {
     const struct leases *l = c->leases;
-    const struct serving_lease *t = &l->serving_leases[g];
+    const struct serving_lease *lease = &l->serving_leases[g];
 
-    if (t->copied.number > 0 && (cluster_life(c, &l->failover[g].claim.dead) == HOLDER_LIVES ||
-                                 t->highest.number > t->data_epoch.number))
+    if (lease->copied.number > 0 && (cluster_life(c, &l->failover[g].claim.dead) == HOLDER_LIVES ||
+                                     lease->highest.number > lease->data_epoch.number))
         return false;
-    return serving_lease_is_undecided(&l->terms, t, now) &&
+    return serving_lease_is_undecided(&l->terms, lease, now) &&
            !(voters_are_joint(&l->record) && absent_voters_are_gone(c));
 }
 
@@ -105,17 +105,17 @@ static bool completes_takeover(const struct cluster *c, unsigned g, int64_t now)
 bool wait_for_voters(struct cluster *c, unsigned g, int64_t now)
 {
     struct leases *l = c->leases;
-    struct serving_lease *t = &l->serving_leases[g];
+    struct serving_lease *lease = &l->serving_leases[g];
 
     if (completes_takeover(c, g, now))
         return true;
     if (!is_undecided(c, g, now))
         return false;
-    if (t->undecided_us == 0 || (l->had_most && !l->has_quorum))
-        t->undecided_us = now;
-    if (now - t->undecided_us >= max_wait_us(c))
+    if (lease->undecided_us == 0 || (l->had_most && !l->has_quorum))
+        lease->undecided_us = now;
+    if (now - lease->undecided_us >= max_wait_us(c))
         return false;
-    if (t->copied.number > 0)
+    if (lease->copied.number > 0)
         l->failover[g].claim_us = now;
     return true;
 }

@@ -18,21 +18,23 @@ static unsigned granules_in_manifest(const struct cluster *c)
     return standbys_exist(c) ? granules_of(c) : 0;
 }
 
-static void fill_manifest_entry(const struct cluster *c, unsigned g, struct manifest_entry *b)
+static void fill_manifest_entry(const struct cluster *c, unsigned g, struct manifest_entry *entry)
 {
     const struct leases *l = c->leases;
-    const struct serving_lease *t = &l->serving_leases[g];
+    const struct serving_lease *lease = &l->serving_leases[g];
 
-    b->transfer = c->pull[g].boots > 0 ? TRANSFER_RECIPIENT : is_donor(c, g) ? TRANSFER_DONOR : TRANSFER_NONE;
-    if (t->keeps && t->copied.number == 0) {
-        b->data_epoch = t->data_epoch;
-        b->items = t->items;
+    entry->transfer = c->pull[g].boots > 0 ? TRANSFER_RECIPIENT
+                      : is_donor(c, g)     ? TRANSFER_DONOR
+                                           : TRANSFER_NONE;
+    if (lease->keeps && lease->copied.number == 0) {
+        entry->data_epoch = lease->data_epoch;
+        entry->items = lease->items;
         if (c->pull[g].boots > 0 && !l->failover[g].pulls_replica)
-            b->source = c->pull[g];
+            entry->source = c->pull[g];
     } else if (is_donor(c, g)) {
-        b->data_epoch = data_epoch_before_transfer(&l->yielded[g].data_epoch);
-        b->items = l->yielded[g].items;
-        b->recipient = c->given[g];
+        entry->data_epoch = data_epoch_before_transfer(&l->yielded[g].data_epoch);
+        entry->items = l->yielded[g].items;
+        entry->recipient = c->given[g];
     }
 }
 
@@ -45,10 +47,10 @@ void cluster_manifest(const struct cluster *c, struct manifest_entry *manifest)
 
 static bool is_unannounced(const struct leases *l, unsigned g)
 {
-    const struct serving_lease *t = &l->serving_leases[g];
+    const struct serving_lease *lease = &l->serving_leases[g];
 
-    return t->keeps && !t->serving && t->copied.number == 0 &&
-           data_epoch_compare(&t->data_epoch, &l->failover[g].announced) != 0;
+    return lease->keeps && !lease->serving && lease->copied.number == 0 &&
+           data_epoch_compare(&lease->data_epoch, &l->failover[g].announced) != 0;
 }
 
 void cluster_on_manifest_acked(struct cluster *c)
@@ -74,20 +76,21 @@ bool manifest_holds_back(const struct cluster *c, unsigned g)
  * tell it who the new holder is. */
 static bool is_untold(const struct cluster *c, unsigned g)
 {
-    const struct serving_lease *t = &c->leases->serving_leases[g];
+    const struct serving_lease *lease = &c->leases->serving_leases[g];
 
-    return c->news_us != NEVER_US && t->serving && t->data_epoch.transfers == 0 && rumours_has(c->news, g);
+    return c->news_us != NEVER_US && lease->serving && lease->data_epoch.transfers == 0 &&
+           rumours_has(c->news, g);
 }
 
 bool cluster_is_recovering(const struct cluster *c)
 {
     for (unsigned g = 0, count = granules_in_manifest(c); g < count; g++) {
         const struct leases *l = c->leases;
-        const struct failover *h = &l->failover[g];
+        const struct failover *failover = &l->failover[g];
 
-        if (h->promotion != PROMOTION_NONE || h->awaits_us != 0 || h->lost_recipient_us != 0 ||
-            is_untold(c, g) || l->serving_leases[g].copied.number > 0 ||
-            (c->pull[g].boots > 0 && h->pulls_replica) ||
+        if (failover->promotion != PROMOTION_NONE || failover->awaits_us != 0 ||
+            failover->lost_recipient_us != 0 || is_untold(c, g) || l->serving_leases[g].copied.number > 0 ||
+            (c->pull[g].boots > 0 && failover->pulls_replica) ||
             (c->given[g].boots > 0 && !holder_equals(&c->given[g], &l->yielded[g].to)))
             return true;
     }
@@ -198,16 +201,16 @@ bool manifest_must_outbid(struct cluster *c, unsigned g, int64_t now)
 {
     struct leases *l = c->leases;
     bool is_outbid = serving_lease_advice(&l->terms, &l->serving_leases[g], now) == SERVING_LEASE_RAISE_EPOCH;
-    struct failover *h;
+    struct failover *failover;
 
     if (!l->needs_replica || !standbys_exist(c))
         return is_outbid;
-    h = &l->failover[g];
+    failover = &l->failover[g];
     if (!is_outbid || l->defers_fence)
-        h->outbid_us = 0;
-    else if (h->outbid_us == 0)
-        h->outbid_us = now;
-    return h->outbid_us != 0 && now - h->outbid_us >= WITHDRAWAL_LEASES * c->options.lease_us;
+        failover->outbid_us = 0;
+    else if (failover->outbid_us == 0)
+        failover->outbid_us = now;
+    return failover->outbid_us != 0 && now - failover->outbid_us >= WITHDRAWAL_LEASES * c->options.lease_us;
 }
 
 bool cluster_has_raised_epochs(const struct cluster *c)

@@ -43,8 +43,8 @@ static unsigned vouching(const struct cluster *c)
     unsigned least = (unsigned)__builtin_popcount(work);
 
     for (unsigned g = 0; g < granules_of(c); g++) {
-        const struct serving_lease *t = &l->serving_leases[g];
-        uint32_t vouch = t->serving ? work & serving_lease_vouched(&l->terms, t, now) : work;
+        const struct serving_lease *lease = &l->serving_leases[g];
+        uint32_t vouch = lease->serving ? work & serving_lease_vouched(&l->terms, lease, now) : work;
 
         if (vouch != work && (unsigned)__builtin_popcount(vouch) < least)
             least = (unsigned)__builtin_popcount(vouch);
@@ -82,14 +82,15 @@ static void find_vouches(const struct cluster *c, int64_t until_us[VOTERS_MAX])
     for (unsigned s = 0; s < VOTERS_MAX; s++)
         until_us[s] = NEVER_US;
     for (unsigned g = 0; g < granules_of(c); g++) {
-        const struct serving_lease *t = &l->serving_leases[g];
+        const struct serving_lease *lease = &l->serving_leases[g];
 
-        if (!t->keeps || t->copied.number > 0) /* a pending claim is not in the manifest */
+        if (!lease->keeps || lease->copied.number > 0) /* a pending claim is not in the manifest */
             continue;
         for (unsigned s = 0; s < l->terms.voters; s++) {
-            int64_t end_us = t->words[s].vouches ? t->words[s].asked_us + l->terms.span_us : 0;
+            int64_t end_us = lease->words[s].vouches ? lease->words[s].asked_us + l->terms.span_us : 0;
 
-            if (end_us < until_us[s] && (t->data_epoch.transfers == 0 || t->words[s].said != SAID_NOTHING))
+            if (end_us < until_us[s] &&
+                (lease->data_epoch.transfers == 0 || lease->words[s].said != SAID_NOTHING))
                 until_us[s] = end_us;
         }
     }
