@@ -259,7 +259,7 @@ $(OBJ)/%.o: %.c config.mk
 
 # Only one thread runs these parts of cluster/. With the thread sanitizer, they would be so slow that nodes declare each
 # other dead.
-$(OBJ_tsan)/cluster/voters/%.o $(OBJ_tsan)/cluster/holders/%.o $(OBJ_tsan)/cluster/placement.o: \
+$(OBJ_tsan)/cluster/voters/%.o $(OBJ_tsan)/cluster/holders/%.o $(OBJ_tsan)/cluster/granule/%.o $(OBJ_tsan)/cluster/placement.o: \
     CFLAGS += -fno-sanitize=thread
 
 # tests/coverage/measure chooses the objects that count their lines.

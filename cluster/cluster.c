@@ -101,6 +101,13 @@ struct holder cluster_self(const struct cluster *c)
     return (struct holder){c->self, self->incarnation >> 16};
 }
 
+bool cluster_is_self(const struct cluster *c, const struct holder *holder)
+{
+    struct holder self = cluster_self(c);
+
+    return holder_equals(holder, &self);
+}
+
 enum holder_life cluster_life(const struct cluster *c, const struct holder *holder)
 {
     const struct record *r = membership_find(c->members, &holder->id, NULL);
@@ -562,11 +569,7 @@ static bool make_room(struct cluster *c)
            (c->holders = calloc(granules, sizeof *c->holders)) != NULL &&
            (c->source = calloc(granules, sizeof *c->source)) != NULL &&
            (c->next_source = calloc(granules, sizeof *c->next_source)) != NULL &&
-           (c->pull = calloc(granules, sizeof *c->pull)) != NULL &&
-           (c->given = calloc(granules, sizeof *c->given)) != NULL &&
-           (c->claimed = calloc(granules, sizeof *c->claimed)) != NULL &&
-           (c->tell = calloc(granules, sizeof *c->tell)) != NULL &&
-           (c->done = calloc(granules, sizeof *c->done)) != NULL;
+           (c->granules = calloc(granules, sizeof *c->granules)) != NULL;
 }
 
 struct cluster *cluster_new(const struct cluster_options *options, const struct membership_self *self,
@@ -622,11 +625,7 @@ void cluster_free(struct cluster **c)
     free((*c)->holders);
     free((*c)->source);
     free((*c)->next_source);
-    free((*c)->pull);
-    free((*c)->given);
-    free((*c)->claimed);
-    free((*c)->tell);
-    free((*c)->done);
+    free((*c)->granules);
     leases_free(*c);
     free(*c);
     *c = NULL;
@@ -721,8 +720,8 @@ void cluster_check(const struct cluster *c)
     CHECK(membership_find(c->members, &c->self, NULL)->weight == 0 || c->learned);
     for (unsigned g = 0; g < c->options.rules.granules; g++) {
         const struct held *held = holders_at(c->table, g);
-        CHECK(c->pull[g].boots == 0 || holder_equals(&held->holder, &self));
-        CHECK(c->given[g].boots == 0 || holder_equals(&held->holder, &c->given[g]));
+        CHECK(c->granules[g].source.boots == 0 || holder_equals(&held->holder, &self));
+        CHECK(c->granules[g].recipient.boots == 0 || holder_equals(&held->holder, &c->granules[g].recipient));
         /* The published view may be outdated, but only while `dirty` is set. */
         CHECK(c->dirty || c->state.self == NOBODY ||
               (holder_equals(&held->holder, &self) && leases_allow(c, g)) ==

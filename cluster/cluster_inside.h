@@ -3,6 +3,7 @@
 #define CORRAL_CLUSTER_INSIDE_H
 
 #include "cluster/cluster.h"
+#include "cluster/granule/granule.h"
 #include "cluster/holders/holder_message.h"
 #include "cluster/members/rumours.h"
 
@@ -46,6 +47,7 @@ struct cluster {
     int64_t members_us, owners_us; /* last change of the set of living members; last change of any owner */
 
     struct holders *table;
+    struct granule *granules;
     /* holder_gossip.c */
     struct rumours *news; /* granules with a new entry */
     int64_t news_us, spread_us;
@@ -60,12 +62,7 @@ struct cluster {
     bool cut_off;
     unsigned vain; /* how many nodes were asked for the table, but had not got it themselves */
     int64_t ask_us;
-    /* claims.c. Each array has one element for each granule; boots 0: no node. */
-    struct holder *pull;  /* gave the granule to this node, and still has items of it */
-    struct holder *given; /* got the granule from this node, and has not pulled all items yet */
-    bool *claimed;        /* the holder has not answered the last claim of this node yet */
-    struct holder *tell;  /* will get the entry of the granule after the next view is published */
-    struct holder *done;  /* will be told that this node has pulled all items */
+    /* claims.c */
     bool to_tell;
     unsigned wanting; /* number of granules that this node owns, but does not hold */
     int64_t claim_us, claimed_us, given_us;
@@ -74,6 +71,11 @@ struct cluster {
     int64_t retry_us, retry_until_us;
     struct leases *leases; /* leases.c; NULL: there are no voters */
 };
+
+static inline unsigned granules_of(const struct cluster *c)
+{
+    return c->options.rules.granules;
+}
 
 /* ---- cluster.c ---- */
 int64_t cluster_now(const struct cluster *);
@@ -88,6 +90,7 @@ void cluster_publish_soon(struct cluster *);
 bool cluster_settled(struct cluster *);
 /* Returns this process as a holder. */
 struct holder cluster_self(const struct cluster *);
+bool cluster_is_self(const struct cluster *, const struct holder *);
 
 enum holder_life { HOLDER_LIVES, HOLDER_DEAD, HOLDER_UNKNOWN };
 enum holder_life cluster_life(const struct cluster *, const struct holder *);

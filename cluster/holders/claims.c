@@ -17,18 +17,6 @@
 enum { ANSWER_US = 5 * 1000 * 1000, RETRY_US = 20 * 1000 };
 static const struct holder nobody;
 
-static unsigned granules_of(const struct cluster *c)
-{
-    return c->options.rules.granules;
-}
-
-static bool is_self(const struct cluster *c, const struct holder *holder)
-{
-    struct holder self = cluster_self(c);
-
-    return holder_equals(holder, &self);
-}
-
 /* ---- taking granules without a living holder ------------------------------ */
 
 static bool is_free(const struct cluster *c, const struct held *held, bool calm)
@@ -48,10 +36,10 @@ static void take(struct cluster *c, unsigned g, const struct holder *source)
 
     CHECK(holders_merge(c->table, g, &mine));
     c->counters.takeovers++;
-    c->pull[g] = *source;
-    c->given[g] = nobody;
+    c->granules[g].source = *source;
+    c->granules[g].recipient = nobody;
     /* If the old holder lives after all, this is the fastest way to inform it. */
-    c->tell[g] = source->boots > 0 ? *source : was.holder;
+    c->granules[g].tell = source->boots > 0 ? *source : was.holder;
     c->to_tell = true;
     spread_news(c, g);
 }
@@ -71,7 +59,7 @@ bool claims_take(struct cluster *c, const struct view *view)
             calm && now - c->owners_us >= c->options.settle_us && cluster_owners_alike(c->state.view, view);
     for (unsigned g = 0; g < granules_of(c); g++) {
         const struct held *held = holders_at(c->table, g);
-        if (view->owner[g] != self || is_self(c, &held->holder) || !is_free(c, held, calm))
+        if (view->owner[g] != self || cluster_is_self(c, &held->holder) || !is_free(c, held, calm))
             continue;
         loss_give_up_on(c, g, &held->holder);
         take(c, g, &nobody);
@@ -92,14 +80,14 @@ bool claims_wants(const struct cluster *c, unsigned g, bool calm)
 
     if (c->left || !c->learned || c->state.self == NOBODY)
         return false;
-    return is_self(c, &held->holder) ||
+    return cluster_is_self(c, &held->holder) ||
            (c->state.view->owner[g] == c->state.self && is_free(c, held, calm)) ||
            leases_may_take_over(c, g) || leases_saved(c, g);
 }
 
 void claims_won(struct cluster *c, unsigned g, const struct holder *source)
 {
-    if (source != NULL || !is_self(c, &holders_at(c->table, g)->holder))
+    if (source != NULL || !cluster_is_self(c, &holders_at(c->table, g)->holder))
         take(c, g, source != NULL ? source : &nobody);
 }
 
@@ -119,7 +107,7 @@ void claims_insist(struct cluster *c)
     if (leases_rule(c))
         return;
     for (unsigned g = 0; g < granules_of(c); g++) {
-        if (is_self(c, &holders_at(c->table, g)->holder))
+        if (cluster_is_self(c, &holders_at(c->table, g)->holder))
             insist(c, g);
     }
 }
@@ -135,26 +123,28 @@ void claims_told(struct cluster *c, unsigned g, const struct held *was)
     /* This entry comes from a node that was dead for this side of a partition. Its messages arrive again,
      * but its return is not known yet. With a lease, this node can be certain that no other node serves the
      * granule. */
-    if (is_self(c, &was->holder) && (leases_rule(c) ? leases_runs(c, g) : wrong)) {
+    if (cluster_is_self(c, &was->holder) && (leases_rule(c) ? leases_runs(c, g) : wrong)) {
         insist(c, g);
         loss_announce(c, g); /* the other entry has replaced the count */
         return;
     }
-    c->pull[g] = nobody;
-    c->claimed[g] = false;
-    if (c->given[g].boots > 0) /* the node that replaces a dead recipient may go on pulling */
-        c->given[g] =
-            holder_equals(&c->given[g], &is->holder) || is_self(c, &is->source) ? is->holder : nobody;
-    if (is_self(c, &is->holder)) {
+    c->granules[g].source = nobody;
+    c->granules[g].is_claimed = false;
+    if (c->granules[g].recipient.boots > 0) /* the node that replaces a dead recipient may go on pulling */
+        c->granules[g].recipient =
+            holder_equals(&c->granules[g].recipient, &is->holder) || cluster_is_self(c, &is->source)
+                ? is->holder
+                : nobody;
+    if (cluster_is_self(c, &is->holder)) {
         c->counters.gains++;
-        if (is->source.boots > 0 && !is_self(c, &is->source) &&
+        if (is->source.boots > 0 && !cluster_is_self(c, &is->source) &&
             (cluster_life(c, &is->source) == HOLDER_LIVES || standbys_exist(c))) {
-            c->pull[g] = is->source;
-            if (!is_self(c, &was->holder))
+            c->granules[g].source = is->source;
+            if (!cluster_is_self(c, &was->holder))
                 leases_given(c, g);
         }
         cluster_changed(c, CLUSTER_CLAIMED, &is->source.id);
-    } else if (is_self(c, &was->holder)) {
+    } else if (cluster_is_self(c, &was->holder)) {
         c->counters.lost++;
         cluster_changed(c, CLUSTER_YIELDED, &is->holder.id);
     } else {
@@ -164,14 +154,14 @@ void claims_told(struct cluster *c, unsigned g, const struct held *was)
 
 void claims_refused(struct cluster *c, unsigned g)
 {
-    c->claimed[g] = false;
+    c->granules[g].is_claimed = false;
 }
 
 /* Returns true if this node should claim the granule from its holder. */
 static bool is_claiming(const struct cluster *c, const struct view *view, unsigned g)
 {
     return !c->left && view->holder[g] != c->state.self &&
-           (c->draining ? c->claimed[g] : view->owner[g] == c->state.self);
+           (c->draining ? c->granules[g].is_claimed : view->owner[g] == c->state.self);
 }
 
 /* Returns true if some living node may still give a granule to this one, which stops. The wait is limited,
@@ -183,7 +173,8 @@ static bool awaits_answer(const struct cluster *c)
     for (unsigned g = 0; g < granules_of(c); g++) {
         const struct holder *holder = &holders_at(c->table, g)->holder;
 
-        if (c->claimed[g] && !is_self(c, holder) && cluster_life(c, holder) == HOLDER_LIVES)
+        if (c->granules[g].is_claimed && !cluster_is_self(c, holder) &&
+            cluster_life(c, holder) == HOLDER_LIVES)
             return true;
     }
     return false;
@@ -193,7 +184,7 @@ static bool may_yield(const struct cluster *c, unsigned g, uint16_t to)
 {
     const struct held *held = holders_at(c->table, g);
 
-    return c->state.view->owner[g] == to && c->pull[g].boots == 0 && !failover_bring(c, g) &&
+    return c->state.view->owner[g] == to && c->granules[g].source.boots == 0 && !failover_bring(c, g) &&
            !fence_is_deferred(c) && held->version < HOLDERS_VERSION_MAX && leases_may_yield(c, g) &&
            leases_agree(c, &c->state.view->members[to].id);
 }
@@ -205,7 +196,8 @@ static bool lets_go(struct cluster *c, const bool *wanted, uint16_t to, bool *gr
     bool some = false;
 
     for (unsigned g = 0; g < granules_of(c); g++) {
-        granules[g] = wanted[g] && is_self(c, &holders_at(c->table, g)->holder) && may_yield(c, g, to);
+        granules[g] =
+            wanted[g] && cluster_is_self(c, &holders_at(c->table, g)->holder) && may_yield(c, g, to);
         some = some || granules[g];
     }
     if (!some || c->hooks.let_go == NULL || c->hooks.let_go(c->hooks.owner, granules))
@@ -228,11 +220,11 @@ static void claimed(struct cluster *c, unsigned g, const struct holder *by, bool
 {
     struct held held = *holders_at(c->table, g);
 
-    if (is_self(c, &held.holder)) {
+    if (cluster_is_self(c, &held.holder)) {
         if (!goes) {
             c->counters.claims_refused++;
             if (!is_owner(c, g, by)) { /* otherwise, it will get the granule soon */
-                c->tell[g] = *by;
+                c->granules[g].tell = *by;
                 c->to_tell = true;
             }
             return;
@@ -242,10 +234,10 @@ static void claimed(struct cluster *c, unsigned g, const struct holder *by, bool
         CHECK(holders_merge(c->table, g, &held));
         leases_yield(c, g, by);
         c->counters.yields++;
-        c->given[g] = *by;
+        c->granules[g].recipient = *by;
         spread_news(c, g);
     }
-    c->tell[g] = *by;
+    c->granules[g].tell = *by;
     c->to_tell = true;
     cluster_changed(c, CLUSTER_YIELDED, &by->id);
 }
@@ -262,7 +254,7 @@ static void answer_claim(struct cluster *c, const struct holder *by, const bool 
         return;
     answers = lets_go(c, wanted, member, going);
     if (wanted[0] && !(answers && going[0]) && standbys_exist(c) &&
-        is_self(c, &holders_at(c->table, 0)->holder) && may_yield(c, 0, member)) {
+        cluster_is_self(c, &holders_at(c->table, 0)->holder) && may_yield(c, 0, member)) {
         c->claimer = *by;
         c->retry_us = cluster_now(c) + RETRY_US;
     }
@@ -295,8 +287,9 @@ static void answer_given(struct cluster *c, const struct message_sender *from, c
     holder_write_list(&w, room, sizeof room, HOLDER_PULLED, granules_of(c), asker->incarnation >> 16);
     for (unsigned i = 0; i < m->count; i++) {
         unsigned g = holder_message_granule(m, i);
-        if (is_self(c, &holders_at(c->table, g)->holder) && may_end_transfer(c, g) &&
-            (c->pull[g].boots == 0 || (!node_id_equals(&c->pull[g].id, &from->id) && !standbys_exist(c))))
+        if (cluster_is_self(c, &holders_at(c->table, g)->holder) && may_end_transfer(c, g) &&
+            (c->granules[g].source.boots == 0 ||
+             (!node_id_equals(&c->granules[g].source.id, &from->id) && !standbys_exist(c))))
             holder_write_granule(&w, g);
     }
     if (w.count > 0)
@@ -325,8 +318,8 @@ void claims_message(struct cluster *c, const struct message_sender *from, const 
         c->has_changes = true;
         for (unsigned i = 0; meant && i < m->count; i++) {
             unsigned g = holder_message_granule(m, i);
-            if (node_id_equals(&c->given[g].id, &from->id))
-                c->given[g] = nobody;
+            if (node_id_equals(&c->granules[g].recipient.id, &from->id))
+                c->granules[g].recipient = nobody;
         }
         return;
     case HOLDER_ENTRIES:
@@ -339,22 +332,24 @@ void claims_message(struct cluster *c, const struct message_sender *from, const 
 
 static uint16_t source_of(const struct cluster *c, const struct view *view, unsigned g)
 {
-    if (c->pull[g].boots == 0)
+    if (c->granules[g].source.boots == 0)
         return failover_bring(c, g) ? view_find(view, &c->self) : NOBODY;
-    return cluster_life(c, &c->pull[g]) == HOLDER_LIVES ? view_find(view, &c->pull[g].id) : SOURCE_AWAITED;
+    return cluster_life(c, &c->granules[g].source) == HOLDER_LIVES
+               ? view_find(view, &c->granules[g].source.id)
+               : SOURCE_AWAITED;
 }
 
 void claims_sources(struct cluster *c, const struct view *view)
 {
     for (unsigned g = 0; g < granules_of(c); g++) {
-        if (!failover_await_offer(c, g) && c->pull[g].boots > 0 &&
-            cluster_life(c, &c->pull[g]) != HOLDER_LIVES) {
-            loss_give_up_on(c, g, &c->pull[g]);
-            c->pull[g] = nobody;
+        if (!failover_await_offer(c, g) && c->granules[g].source.boots > 0 &&
+            cluster_life(c, &c->granules[g].source) != HOLDER_LIVES) {
+            loss_give_up_on(c, g, &c->granules[g].source);
+            c->granules[g].source = nobody;
         }
-        if (!failover_await_successor(c, g) && c->given[g].boots > 0 &&
-            cluster_life(c, &c->given[g]) != HOLDER_LIVES)
-            c->given[g] = nobody;
+        if (!failover_await_successor(c, g) && c->granules[g].recipient.boots > 0 &&
+            cluster_life(c, &c->granules[g].recipient) != HOLDER_LIVES)
+            c->granules[g].recipient = nobody;
         failover_follow(c, g);
         /* Items are pulled only after this node may serve the granule. Before that, they may turn out to be
          * invalid. A pull that has begun may outlast a lapse. */
@@ -365,11 +360,11 @@ void claims_sources(struct cluster *c, const struct view *view)
 void cluster_pulled(struct cluster *c, uint16_t granule)
 {
     CHECK(granule < granules_of(c));
-    if (c->pull[granule].boots == 0)
+    if (c->granules[granule].source.boots == 0)
         return;
     if (may_end_transfer(c, granule))
-        c->done[granule] = c->pull[granule];
-    c->pull[granule] = nobody;
+        c->granules[granule].done = c->granules[granule].source;
+    c->granules[granule].source = nobody;
     c->to_tell = true;
     cluster_publish_soon(c);
 }
@@ -379,7 +374,7 @@ uint32_t cluster_pulled_from(const struct cluster *c)
     uint32_t count = 0;
 
     for (unsigned g = 0; g < granules_of(c); g++)
-        count += c->given[g].boots > 0;
+        count += c->granules[g].recipient.boots > 0;
     return count;
 }
 
@@ -387,7 +382,7 @@ bool claims_are_open(const struct cluster *c)
 {
     unsigned g = 0;
 
-    while (g < granules_of(c) && c->pull[g].boots == 0 && !failover_will_claim(c, g))
+    while (g < granules_of(c) && c->granules[g].source.boots == 0 && !failover_will_claim(c, g))
         g++;
     return g < granules_of(c) || cluster_pulled_from(c) > 0 || awaits_answer(c);
 }
@@ -399,22 +394,29 @@ bool cluster_is_moving(struct cluster *c)
 
 /* ---- sending -------------------------------------------------------------- */
 
-/* Sends to each node in `to` the list of its granules, as a message of this type. */
-static void send_lists(struct cluster *c, const struct holder *to, enum holder_message_type type)
+/* Returns the node that gets the granule in a list of the type HOLDER_GIVEN or HOLDER_PULLED. */
+static const struct holder *addressee(const struct granule *granule, enum holder_message_type type)
+{
+    return type == HOLDER_GIVEN ? &granule->recipient : &granule->done;
+}
+
+static void send_lists(struct cluster *c, enum holder_message_type type)
 {
     bool sent[GRANULES_MAX] = {false};
 
     for (unsigned g = 0; g < granules_of(c); g++) {
+        const struct holder *to = addressee(&c->granules[g], type);
         uint8_t room[DATAGRAM_MAX];
         struct holder_writer w;
 
-        if (to[g].boots == 0 || sent[g])
+        if (to->boots == 0 || sent[g])
             continue;
-        holder_write_list(&w, room, sizeof room, type, granules_of(c), to[g].boots);
+        holder_write_list(&w, room, sizeof room, type, granules_of(c), to->boots);
         for (unsigned i = g; i < granules_of(c); i++)
-            if (holder_equals(&to[i], &to[g]) && !sent[i] && !(sent[i] = holder_write_granule(&w, i)))
+            if (holder_equals(addressee(&c->granules[i], type), to) && !sent[i] &&
+                !(sent[i] = holder_write_granule(&w, i)))
                 break;
-        cluster_send(c, &to[g].id, holder_write_end(&w, 0));
+        cluster_send(c, &to->id, holder_write_end(&w, 0));
     }
 }
 
@@ -423,7 +425,7 @@ static void send_lists(struct cluster *c, const struct holder *to, enum holder_m
 static void send_tellings(struct cluster *c)
 {
     for (unsigned g = 0; g < granules_of(c); g++) {
-        struct holder whom = c->tell[g];
+        struct holder whom = c->granules[g].tell;
         uint8_t room[DATAGRAM_MAX];
         struct holder_writer w;
 
@@ -432,11 +434,11 @@ static void send_tellings(struct cluster *c)
         holder_write_entries(&w, room, sizeof room, granules_of(c), 0);
         for (unsigned i = g; i < granules_of(c); i++) {
             const struct held *held = holders_at(c->table, i);
-            if (!holder_equals(&c->tell[i], &whom))
+            if (!holder_equals(&c->granules[i].tell, &whom))
                 continue;
             if (held->version > 0 && !holder_write_entry(&w, i, held))
                 break;
-            c->tell[i] = nobody;
+            c->granules[i].tell = nobody;
         }
         c->counters.entries_told += w.count;
         if (w.count > 0)
@@ -475,7 +477,7 @@ static void send_claims(struct cluster *c)
         for (unsigned g = 0; g < granules_of(c); g++) {
             if (view->holder[g] != member || !is_claiming(c, view, g))
                 continue;
-            c->claimed[g] = true;
+            c->granules[g].is_claimed = true;
             if (!holder_write_granule(&w, g)) {
                 cluster_send(c, &view->members[member].id, holder_write_end(&w, 0));
                 holder_write_list(&w, room, sizeof room, HOLDER_CLAIM, granules_of(c), boots);
@@ -518,7 +520,7 @@ void claims_seen(struct cluster *c)
 static bool holds_something(const struct cluster *c)
 {
     for (unsigned g = 0; g < granules_of(c); g++)
-        if (is_self(c, &holders_at(c->table, g)->holder))
+        if (cluster_is_self(c, &holders_at(c->table, g)->holder))
             return true;
     return false;
 }
@@ -561,7 +563,7 @@ void claims_decide(struct cluster *c, int64_t now)
             answer_claim(c, &claimer, first);
     }
     if (now >= c->given_us) {
-        send_lists(c, c->given, HOLDER_GIVEN);
+        send_lists(c, HOLDER_GIVEN);
         c->given_us = cluster_pulled_from(c) > 0 ? now + c->options.claim_max_wait_us : NEVER_US;
     }
     drain_decide(c);
@@ -573,8 +575,9 @@ void claims_tell(struct cluster *c)
         return;
     c->to_tell = false;
     send_tellings(c);
-    send_lists(c, c->done, HOLDER_PULLED);
-    memset(c->done, 0, granules_of(c) * sizeof *c->done);
+    send_lists(c, HOLDER_PULLED);
+    for (unsigned g = 0; g < granules_of(c); g++)
+        c->granules[g].done = nobody;
 }
 
 int64_t claims_next_us(const struct cluster *c)

@@ -35,22 +35,15 @@ static bool is_dead(const struct cluster *c, const struct holder *process)
     return process->boots > 0 && cluster_life(c, process) == HOLDER_DEAD;
 }
 
-static bool is_self(const struct cluster *c, const struct holder *process)
-{
-    struct holder self = cluster_self(c);
-
-    return holder_equals(process, &self);
-}
-
 static void set_promotion(struct cluster *c, unsigned g, const struct holder *dead, enum promotion promotion)
 {
-    struct failover *failover = &c->leases->failover[g];
+    struct failover *failover = &c->granules[g].failover;
 
     if (failover->promotion != PROMOTION_NONE)
         c->hooks.takes_over(c->hooks.owner, g, &failover->predecessor, PROMOTION_NONE);
     failover->promotion = promotion;
     failover->predecessor = *dead;
-    failover->items = c->leases->serving_leases[g].items;
+    failover->items = c->granules[g].lease.items;
     if (promotion != PROMOTION_NONE)
         c->hooks.takes_over(c->hooks.owner, g, dead, promotion);
 }
@@ -77,7 +70,7 @@ static bool has_manifest_entry(const struct cluster *c, unsigned g, const struct
 static bool find_replica(const struct cluster *c, unsigned g, struct claim *claim)
 {
     const struct held *held = holders_at(c->table, g);
-    const struct failover *failover = &c->leases->failover[g];
+    const struct failover *failover = &c->granules[g].failover;
 
     *claim = (struct claim){.dead = held->holder, .has_replica = true};
     if (!has_manifest_entry(c, g, &held->holder, &claim->manifest_entry)) {
@@ -98,15 +91,15 @@ bool leases_may_take_over(const struct cluster *c, unsigned g)
 
 bool failover_will_claim(const struct cluster *c, unsigned g)
 {
-    return standbys_exist(c) && (c->leases->serving_leases[g].copied.number > 0 ||
-                                 (!c->leases->serving_leases[g].serving && leases_may_take_over(c, g)));
+    return standbys_exist(c) && (c->granules[g].lease.copied.number > 0 ||
+                                 (!c->granules[g].lease.serving && leases_may_take_over(c, g)));
 }
 
 /* All threads must know that the old items are invalid, like in leases_begin_empty(). */
 static void begin(struct cluster *c, unsigned g, const struct claim *claim)
 {
-    struct failover *failover = &c->leases->failover[g];
-    struct serving_lease *lease = &c->leases->serving_leases[g];
+    struct failover *failover = &c->granules[g].failover;
+    struct serving_lease *lease = &c->granules[g].lease;
     uint64_t rank = claim->manifest_entry.data_epoch.number +
                     (uint64_t)NUMBERS_PER_FENCE * claim->manifest_entry.fence_count;
 
@@ -124,7 +117,7 @@ static void begin(struct cluster *c, unsigned g, const struct claim *claim)
 /* Returns true if the holder is dead, but may still return with its items. */
 static bool awaits_holder(const struct cluster *c, unsigned g)
 {
-    int64_t since_us = c->leases->failover[g].missing_us;
+    int64_t since_us = c->granules[g].failover.missing_us;
 
     return since_us != 0 &&
            cluster_now(c) - since_us < wait_for_return_us(c, &holders_at(c->table, g)->holder);
@@ -133,13 +126,13 @@ static bool awaits_holder(const struct cluster *c, unsigned g)
 bool failover_decide(struct cluster *c, unsigned g)
 {
     const struct held *held = holders_at(c->table, g);
-    int64_t since_us = c->leases->serving_leases[g].since_us;
+    int64_t since_us = c->granules[g].lease.since_us;
     struct claim claim;
 
     if (!standbys_exist(c))
         return false;
     if (find_replica(c, g, &claim)) {
-        struct failover *failover = &c->leases->failover[g];
+        struct failover *failover = &c->granules[g].failover;
 
         if (failover->found_us <
             since_us) /* as a recipient, it may have wanted the granule before the death */
@@ -148,11 +141,11 @@ bool failover_decide(struct cluster *c, unsigned g)
             begin(c, g, &claim);
         return true;
     }
-    if (c->leases->failover[g].awaits_us != 0)
+    if (c->granules[g].failover.awaits_us != 0)
         return true;
     if (leases_donor(c, g)->boots > 0)
         return cluster_now(c) - since_us <
-               c->options.lease_us + DATA_EPOCH_WAITS_US + wait_for_return_us(c, &c->pull[g]);
+               c->options.lease_us + DATA_EPOCH_WAITS_US + wait_for_return_us(c, &c->granules[g].source);
     /* A new node may have no record of the dead holder. It need not wait for its turn, because claims_wants()
      * has already waited until the members were calm. But a donor may not know this node yet, so its offer
      * needs time. */
@@ -162,9 +155,9 @@ bool failover_decide(struct cluster *c, unsigned g)
          (held->source.boots > 0 && cluster_life(c, &held->source) == HOLDER_LIVES)) &&
         !have_passed(c, since_us, OTHERS_WAIT))
         return true;
-    claim = c->leases->failover[g].offer;
+    claim = c->granules[g].failover.offer;
     if (!holder_equals(&claim.dead, &held->holder) ||
-        data_epoch_compare(&claim.manifest_entry.data_epoch, &c->leases->failover[g].refused_offer) == 0)
+        data_epoch_compare(&claim.manifest_entry.data_epoch, &c->granules[g].failover.refused_offer) == 0)
         return awaits_holder(c, g);
     begin(c, g, &claim);
     return true;
@@ -175,18 +168,18 @@ bool failover_decide(struct cluster *c, unsigned g)
  * would. */
 bool failover_receive(struct cluster *c, unsigned g, const struct data_epoch *transfer)
 {
-    struct serving_lease *lease = &c->leases->serving_leases[g];
+    struct serving_lease *lease = &c->granules[g].lease;
 
     if (serving_lease_receive(lease, transfer)) {
-        if (c->leases->failover != NULL)
-            c->leases->failover[g].transfer = *transfer;
+        if (c->leases->has_standbys)
+            c->granules[g].failover.transfer = *transfer;
         return true;
     }
-    if (!standbys_exist(c) || lease->serving || c->pull[g].boots == 0 ||
-        data_epoch_compare(transfer, &c->leases->failover[g].refused_offer) == 0)
+    if (!standbys_exist(c) || lease->serving || c->granules[g].source.boots == 0 ||
+        data_epoch_compare(transfer, &c->granules[g].failover.refused_offer) == 0)
         return false;
     begin(c, g,
-          &(struct claim){.manifest_entry = {.data_epoch = *transfer, .source = c->pull[g]},
+          &(struct claim){.manifest_entry = {.data_epoch = *transfer, .source = c->granules[g].source},
                           .is_transfer = true});
     return true;
 }
@@ -194,7 +187,7 @@ bool failover_receive(struct cluster *c, unsigned g, const struct data_epoch *tr
 /* Returns true if the claim has only failed because a holder that counts as dead still renews its leases. */
 static bool may_succeed_later(const struct cluster *c, unsigned g)
 {
-    const struct serving_lease *lease = &c->leases->serving_leases[g];
+    const struct serving_lease *lease = &c->granules[g].lease;
     bool is_held = false;
 
     for (unsigned v = 0; v < c->leases->terms.voters; v++)
@@ -204,14 +197,14 @@ static bool may_succeed_later(const struct cluster *c, unsigned g)
 
 bool failover_give_up(struct cluster *c, unsigned g, enum serving_lease_advice advice)
 {
-    struct serving_lease *lease = &c->leases->serving_leases[g];
+    struct serving_lease *lease = &c->granules[g].lease;
     struct failover *failover;
     int64_t since_us;
 
     if (lease->copied.number == 0)
         return false;
     CHECK(!lease->serving); /* after a withdrawal, the voters vouch for the former holder again */
-    failover = &c->leases->failover[g];
+    failover = &c->granules[g].failover;
     if (!leases_reach_most(c))
         failover->claim_us = cluster_now(c);
     if (advice == SERVING_LEASE_GO_ON && !have_passed(c, failover->claim_us, CLAIM_LASTS))
@@ -222,7 +215,7 @@ bool failover_give_up(struct cluster *c, unsigned g, enum serving_lease_advice a
         *(failover->claim.has_replica ? &failover->refused : &failover->refused_offer) = lease->copied;
     since_us = failover->claim.has_replica ? failover->claim_us
                                            : 1; /* the others have had their turn before an offer */
-    c->leases->released[g] = failover->withdrawn = lease->data_epoch;
+    c->granules[g].released = failover->withdrawn = lease->data_epoch;
     failover->withdraws_us = cluster_now(c) + WITHDRAWAL_LEASES * c->options.lease_us;
     serving_lease_drop(lease);
     lease->since_us = since_us;
@@ -232,18 +225,18 @@ bool failover_give_up(struct cluster *c, unsigned g, enum serving_lease_advice a
 
 void failover_won(struct cluster *c, unsigned g)
 {
-    struct failover *failover = &c->leases->failover[g];
+    struct failover *failover = &c->granules[g].failover;
     struct holder source = failover->claim.manifest_entry.source;
-    bool was_donor = is_self(c, &source) && holder_equals(&c->given[g], &failover->claim.dead);
+    bool was_donor =
+        cluster_is_self(c, &source) && holder_equals(&c->granules[g].recipient, &failover->claim.dead);
 
-    CHECK(data_epoch_compare(&c->leases->serving_leases[g].copied,
-                             &failover->claim.manifest_entry.data_epoch) == 0);
+    CHECK(data_epoch_compare(&c->granules[g].lease.copied, &failover->claim.manifest_entry.data_epoch) == 0);
     if (was_donor && failover->claim.manifest_entry.lacks_flush)
         loss_expect(c, g);
     else if (was_donor) /* the items that the dead node has not pulled are valid again */
-        c->leases->serving_leases[g].items = c->leases->yielded[g].items;
+        c->granules[g].lease.items = c->granules[g].yielded.items;
     loss_give_up_on(c, g, &source);
-    if (is_self(c, &source) || cluster_life(c, &source) != HOLDER_LIVES)
+    if (cluster_is_self(c, &source) || cluster_life(c, &source) != HOLDER_LIVES)
         source = nobody;
     claims_won(c, g, &source);
     if (failover->claim.has_replica) {
@@ -261,14 +254,13 @@ void failover_won(struct cluster *c, unsigned g)
 
 bool failover_bring(const struct cluster *c, unsigned g)
 {
-    return standbys_exist(c) && (c->leases->failover[g].promotion == PROMOTION_SERVED ||
-                                 c->leases->failover[g].promotion == PROMOTION_PULLED);
+    return standbys_exist(c) && (c->granules[g].failover.promotion == PROMOTION_SERVED ||
+                                 c->granules[g].failover.promotion == PROMOTION_PULLED);
 }
 
 bool failover_keep_source(const struct cluster *c, unsigned g)
 {
-    return standbys_exist(c) && c->source[g] != NOBODY &&
-           c->leases->serving_leases[g].items == c->leases->items[g];
+    return standbys_exist(c) && c->source[g] != NOBODY && c->granules[g].lease.items == c->leases->items[g];
 }
 
 void cluster_brought(struct cluster *c, uint16_t granule)
@@ -297,27 +289,27 @@ bool failover_await_offer(struct cluster *c, unsigned g)
 
     if (!standbys_exist(c))
         return false;
-    failover = &c->leases->failover[g];
-    failover->pulls_replica = failover->pulls_replica && c->pull[g].boots > 0;
-    return waits(c, &failover->awaits_us, is_dead(c, &c->pull[g]) && !failover->pulls_replica, OTHERS_WAIT,
-                 wait_for_return_us(c, &c->pull[g]));
+    failover = &c->granules[g].failover;
+    failover->pulls_replica = failover->pulls_replica && c->granules[g].source.boots > 0;
+    return waits(c, &failover->awaits_us, is_dead(c, &c->granules[g].source) && !failover->pulls_replica,
+                 OTHERS_WAIT, wait_for_return_us(c, &c->granules[g].source));
 }
 
 bool failover_await_successor(struct cluster *c, unsigned g)
 {
-    return standbys_exist(c) && waits(c, &c->leases->failover[g].lost_recipient_us,
-                                      is_dead(c, &c->given[g]) && c->leases->yielded[g].data_epoch.number > 0,
-                                      DONOR_WAITS, wait_for_return_us(c, &c->given[g]));
+    return standbys_exist(c) &&
+           waits(c, &c->granules[g].failover.lost_recipient_us,
+                 is_dead(c, &c->granules[g].recipient) && c->granules[g].yielded.data_epoch.number > 0,
+                 DONOR_WAITS, wait_for_return_us(c, &c->granules[g].recipient));
 }
 
 void failover_follow(struct cluster *c, unsigned g)
 {
-    const struct failover *failover = standbys_exist(c) ? &c->leases->failover[g] : NULL;
+    const struct failover *failover = standbys_exist(c) ? &c->granules[g].failover : NULL;
 
-    if (failover != NULL &&
-        (failover->promotion == PROMOTION_OFFERED
-             ? c->given[g].boots == 0
-             : failover_bring(c, g) && failover->items != c->leases->serving_leases[g].items))
+    if (failover != NULL && (failover->promotion == PROMOTION_OFFERED
+                                 ? c->granules[g].recipient.boots == 0
+                                 : failover_bring(c, g) && failover->items != c->granules[g].lease.items))
         set_promotion(c, g, &nobody, PROMOTION_NONE);
 }
 
@@ -328,11 +320,11 @@ void failover_follow(struct cluster *c, unsigned g)
 static bool accepts_replica(struct cluster *c, const struct grant_item *item)
 {
     unsigned g = item->granule;
-    struct failover *failover = &c->leases->failover[g];
-    struct serving_lease *lease = &c->leases->serving_leases[g];
+    struct failover *failover = &c->granules[g].failover;
+    struct serving_lease *lease = &c->granules[g].lease;
 
-    if (failover->awaits_us == 0 || !is_dead(c, &c->pull[g]) ||
-        item->mark < c->hooks.fence_count(c->hooks.owner, &c->pull[g]))
+    if (failover->awaits_us == 0 || !is_dead(c, &c->granules[g].source) ||
+        item->mark < c->hooks.fence_count(c->hooks.owner, &c->granules[g].source))
         return false;
     if (lease->data_epoch.number == 0 ? !serving_lease_receive(lease, &item->data_epoch)
                                       : data_epoch_compare(&failover->transfer, &item->data_epoch) != 0)
@@ -346,8 +338,8 @@ static bool accepts_replica(struct cluster *c, const struct grant_item *item)
 static void hear(struct cluster *c, const struct holder *from, const struct grant_item *item)
 {
     unsigned g = item->granule;
-    struct failover *failover = &c->leases->failover[g];
-    struct holder dead = c->pull[g];
+    struct failover *failover = &c->granules[g].failover;
+    struct holder dead = c->granules[g].source;
 
     if (item->flags == GRANT_UNUSED) {
         if (holder_equals(from, &failover->stale_donor))
@@ -355,8 +347,8 @@ static void hear(struct cluster *c, const struct holder *from, const struct gran
         failover->offer = (struct claim){.dead = holders_at(c->table, g)->holder,
                                          .manifest_entry = {.data_epoch = item->data_epoch, .source = *from}};
     } else if (accepts_replica(c, item)) {
-        failover->pulls_replica = !is_self(c, from);
-        c->pull[g] = failover->pulls_replica ? *from : nobody;
+        failover->pulls_replica = !cluster_is_self(c, from);
+        c->granules[g].source = failover->pulls_replica ? *from : nobody;
         if (!failover->pulls_replica)
             set_promotion(c, g, &dead, PROMOTION_PULLED);
     }
@@ -381,7 +373,7 @@ void failover_message(struct cluster *c, const struct message_sender *from, cons
 static bool stands_in(struct cluster *c, unsigned g, const struct manifest_entry *entry)
 {
     const struct held *held = holders_at(c->table, g);
-    struct failover *failover = &c->leases->failover[g];
+    struct failover *failover = &c->granules[g].failover;
 
     if (data_epoch_compare(&failover->offered, &entry->data_epoch) == 0 &&
         failover->offered_fence_count == entry->fence_count)
@@ -390,8 +382,8 @@ static bool stands_in(struct cluster *c, unsigned g, const struct manifest_entry
         return false;
     failover->offered = entry->data_epoch;
     failover->offered_fence_count = entry->fence_count;
-    c->given[g] = held->holder;
-    c->leases->yielded[g] = (struct yielded){0};
+    c->granules[g].recipient = held->holder;
+    c->granules[g].yielded = (struct yielded){0};
     set_promotion(c, g, &held->source, PROMOTION_OFFERED);
     claims_seen(c);
     return true;
@@ -405,7 +397,8 @@ static bool offers_replica(struct cluster *c, unsigned g, struct grant_item *ite
 
     if (cluster_life(c, &held->holder) != HOLDER_LIVES || !has_manifest_entry(c, g, &held->source, &entry) ||
         !holder_equals(&entry.recipient, &held->holder) ||
-        (is_self(c, &held->holder) ? c->leases->failover[g].awaits_us == 0 : !stands_in(c, g, &entry)))
+        (cluster_is_self(c, &held->holder) ? c->granules[g].failover.awaits_us == 0
+                                           : !stands_in(c, g, &entry)))
         return false;
     *item = (struct grant_item){.granule = g, .data_epoch = entry.data_epoch, .mark = entry.fence_count};
     item->data_epoch.transfers++;
@@ -417,11 +410,11 @@ static const struct node_id *offer_for(struct cluster *c, unsigned g, struct gra
 {
     const struct view *view = c->state.view;
 
-    if (c->leases->failover[g].lost_recipient_us == 0 || view->owner[g] == NOBODY)
+    if (c->granules[g].failover.lost_recipient_us == 0 || view->owner[g] == NOBODY)
         return offers_replica(c, g, item) ? &holders_at(c->table, g)->holder.id : NULL;
     *item = (struct grant_item){.granule = g,
                                 .flags = GRANT_UNUSED,
-                                .data_epoch = data_epoch_before_transfer(&c->leases->yielded[g].data_epoch)};
+                                .data_epoch = data_epoch_before_transfer(&c->granules[g].yielded.data_epoch)};
     return &view->members[view->owner[g]].id;
 }
 
@@ -449,7 +442,7 @@ static void send_offers(struct cluster *c, const struct node_id **to, const stru
 /* Returns true if the granule waits for an absent node, although a standby would have taken over by now. */
 static bool note_absence(struct cluster *c, unsigned g)
 {
-    struct failover *failover = &c->leases->failover[g];
+    struct failover *failover = &c->granules[g].failover;
 
     if (c->state.view->holder[g] != NOBODY || !is_dead(c, &holders_at(c->table, g)->holder))
         failover->missing_us = 0;
@@ -470,7 +463,7 @@ bool failover_round(struct cluster *c)
         return false;
     c->leases->awaited = 0;
     for (unsigned g = 0; g < granules_of(c); g++) {
-        struct failover *failover = &c->leases->failover[g];
+        struct failover *failover = &c->granules[g].failover;
 
         if (holder_equals(&failover->stale_donor,
                           &holders_at(c->table, g)->holder)) /* it has new items now */

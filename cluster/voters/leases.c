@@ -71,15 +71,9 @@ bool leases_new(struct cluster *c)
     l->bound = !l->alone;
     l->terms.self = name_of_process(c);
     l->terms.span_us = serving_lease_span(o->lease_us);
-    return (l->serving_leases = calloc(granules, sizeof *l->serving_leases)) != NULL &&
-           (l->served = calloc(granules, sizeof *l->served)) != NULL &&
-           (l->until_us = calloc(granules, sizeof *l->until_us)) != NULL &&
-           (l->rest_us = calloc(granules, sizeof *l->rest_us)) != NULL &&
-           (l->items = calloc(granules, sizeof *l->items)) != NULL &&
-           (l->released = calloc(granules, sizeof *l->released)) != NULL &&
-           (l->yielded = calloc(granules, sizeof *l->yielded)) != NULL &&
-           (l->from_file = calloc(granules, sizeof *l->from_file)) != NULL &&
-           (c->hooks.manifest_entry == NULL || (l->failover = calloc(granules, sizeof *l->failover)) != NULL);
+    l->has_standbys = c->hooks.manifest_entry != NULL;
+    return (l->until_us = calloc(granules, sizeof *l->until_us)) != NULL &&
+           (l->items = calloc(granules, sizeof *l->items)) != NULL;
 }
 
 void leases_free(struct cluster *c)
@@ -90,16 +84,9 @@ void leases_free(struct cluster *c)
         return;
     free(l->entries);
     free(l->sync.deferred);
-    free(l->serving_leases);
-    free(l->served);
     free(l->until_us);
-    free(l->rest_us);
     free(l->items);
-    free(l->released);
-    free(l->yielded);
-    free(l->from_file);
     free(l->kept);
-    free(l->failover);
     free(l);
     c->leases = NULL;
 }
@@ -112,7 +99,7 @@ void leases_start(struct cluster *c)
     if (l == NULL)
         return;
     voter_start(&l->voter, l->entries, granules_of(c), l->list, c->options.lease_us, random_name(c), now);
-    l->voter.standbys_us = l->failover != NULL ? c->options.lease_us : 0;
+    l->voter.standbys_us = l->has_standbys ? c->options.lease_us : 0;
     voter_adopt(&l->voter, l->list, voters_are_joint(&l->record));
     voter_opens(&l->voter, c->options.opens_us);
     l->voted_record = l->record.number;
@@ -146,9 +133,7 @@ void leases_now(struct cluster *c)
  * before. */
 static bool is_yielding(const struct cluster *c, unsigned g)
 {
-    const struct leases *l = c->leases;
-
-    return !l->serving_leases[g].serving && !l->served[g] && c->state.self != NOBODY &&
+    return !c->granules[g].lease.serving && !c->granules[g].is_served && c->state.self != NOBODY &&
            c->state.view->holder[g] == c->state.self;
 }
 
@@ -159,9 +144,9 @@ void leases_look(struct cluster *c)
 
     l->end_us = NEVER_US;
     for (unsigned g = 0; g < granules_of(c); g++) {
-        struct serving_lease *lease = &l->serving_leases[g];
+        struct serving_lease *lease = &c->granules[g].lease;
 
-        if (l->bound && !lease->serving && !l->served[g] && l->until_us[g] == 0)
+        if (l->bound && !lease->serving && !c->granules[g].is_served && l->until_us[g] == 0)
             continue;
         serving_lease_lapse(&l->terms, lease, now);
         if (!l->bound)
@@ -172,20 +157,20 @@ void leases_look(struct cluster *c)
             l->until_us[g] = l->expiry_us;
         if (lease->serving && l->until_us[g] < l->end_us)
             l->end_us = l->until_us[g];
-        if (lease->serving == l->served[g])
+        if (lease->serving == c->granules[g].is_served)
             continue;
-        l->served[g] = lease->serving;
+        c->granules[g].is_served = lease->serving;
         c->counters.leases_begun += lease->serving;
         c->counters.leases_ended += !lease->serving;
         if (lease->serving) {
-            l->from_file[g] = false;
+            c->granules[g].from_file = false;
             if (lease->copied.number > 0)
                 failover_won(c, g);
             else
                 claims_won(c, g, NULL);
             lease->copied = (struct data_epoch){0};
         }
-        if (!lease->serving && l->bound && c->pull[g].boots > 0 && !standbys_exist(c))
+        if (!lease->serving && l->bound && c->granules[g].source.boots > 0 && !standbys_exist(c))
             /* The items that have arrived stay; the others might be older than these when they arrive. */
             cluster_pulled(c, (uint16_t)g);
         cluster_changed(c, lease->serving ? CLUSTER_CLAIMED : CLUSTER_LAPSED, NULL);
@@ -194,7 +179,7 @@ void leases_look(struct cluster *c)
         leases_soon(c);
     }
     for (unsigned g = 0; g < granules_of(c); g++)
-        if (l->served[g])
+        if (c->granules[g].is_served)
             loss_confirm(c, g);
     if (c->hooks.leased != NULL)
         c->hooks.leased(c->hooks.owner, l->until_us);
@@ -202,17 +187,17 @@ void leases_look(struct cluster *c)
 
 bool standbys_exist(const struct cluster *c)
 {
-    return leases_rule(c) && c->leases->failover != NULL;
+    return leases_rule(c) && c->leases->has_standbys;
 }
 
 bool leases_allow(const struct cluster *c, unsigned granule)
 {
-    return !leases_rule(c) || c->leases->serving_leases[granule].serving;
+    return !leases_rule(c) || c->granules[granule].lease.serving;
 }
 
 bool leases_runs(const struct cluster *c, unsigned granule)
 {
-    return cluster_now(c) < serving_lease_until(&c->leases->terms, &c->leases->serving_leases[granule]);
+    return cluster_now(c) < serving_lease_until(&c->leases->terms, &c->granules[granule].lease);
 }
 
 const uint32_t *leases_items(struct cluster *c)
@@ -220,7 +205,7 @@ const uint32_t *leases_items(struct cluster *c)
     if (!leases_rule(c))
         return NULL;
     for (unsigned g = 0; g < granules_of(c); g++)
-        c->leases->items[g] = c->leases->serving_leases[g].items;
+        c->leases->items[g] = c->granules[g].lease.items;
     return c->leases->items;
 }
 
@@ -261,15 +246,15 @@ void leases_begin_empty(struct cluster *c, unsigned g)
 {
     if (!c->leases->bound) {
         /* Keeps the items, because this node serves them in any case. */
-        serving_lease_begin(&c->leases->terms, &c->leases->serving_leases[g]);
+        serving_lease_begin(&c->leases->terms, &c->granules[g].lease);
         return;
     }
     if (!cluster_settled(c))
         return;
     CHECK(c->state.self == NOBODY || c->state.view->holder[g] != c->state.self);
-    serving_lease_begin(&c->leases->terms, &c->leases->serving_leases[g]);
+    serving_lease_begin(&c->leases->terms, &c->granules[g].lease);
     loss_expect(c, g);
-    if (c->pull[g].boots > 0) {
+    if (c->granules[g].source.boots > 0) {
         c->counters.gifts_lost++;
         cluster_pulled(c, (uint16_t)g); /* the items at the previous holder are invalid */
     }
@@ -281,8 +266,8 @@ bool leases_vouched(const struct cluster *c, unsigned g)
 {
     const struct leases *l = c->leases;
 
-    return l->serving_leases[g].serving &&
-           serving_lease_is_vouched(&l->terms, &l->serving_leases[g], cluster_now(c));
+    return c->granules[g].lease.serving &&
+           serving_lease_is_vouched(&l->terms, &c->granules[g].lease, cluster_now(c));
 }
 
 /* The next holder can keep the items only if a majority of the voters vouches for them. The voters do so a
@@ -296,13 +281,13 @@ bool leases_may_yield(const struct cluster *c, unsigned g)
     if (!l->bound)
         return !l->first;
     /* Only this node can prove that a raised data epoch stands for the same items. */
-    if (!l->serving_leases[g].serving)
-        return l->serving_leases[g].former.number == 0;
+    if (!c->granules[g].lease.serving)
+        return c->granules[g].lease.former.number == 0;
     /* If this node and its voter crash during the transfer, the standby needs the other voters. */
     return leases_vouched(c, g) &&
            (!standbys_exist(c) ||
             (leases_answering(c) &
-             ~serving_lease_vouched(&l->terms, &l->serving_leases[g], cluster_now(c))) == 0);
+             ~serving_lease_vouched(&l->terms, &c->granules[g].lease, cluster_now(c))) == 0);
 }
 
 /* After the whole cluster was stopped, this node has items from its save-file. It may serve them if a
@@ -312,10 +297,10 @@ bool leases_may_yield(const struct cluster *c, unsigned g)
 static bool claim_saved(struct cluster *c, unsigned g, int64_t now)
 {
     struct leases *l = c->leases;
-    struct serving_lease *lease = &l->serving_leases[g];
+    struct serving_lease *lease = &c->granules[g].lease;
 
     if (serving_lease_is_hopeless(&l->terms, lease) || now >= leases_held_until_us(c)) {
-        l->from_file[g] = false;
+        c->granules[g].from_file = false;
         return false;
     }
     if (serving_lease_is_outbid(&l->terms, lease, now) && now - lease->since_us >= c->options.lease_us)
@@ -328,11 +313,11 @@ static bool claim_saved(struct cluster *c, unsigned g, int64_t now)
 static void review(struct cluster *c, unsigned g, bool calm, int64_t now)
 {
     struct leases *l = c->leases;
-    struct serving_lease *lease = &l->serving_leases[g];
+    struct serving_lease *lease = &c->granules[g].lease;
     enum serving_lease_advice advice;
 
     /* The items of this node will be saved, or come from a file and wait until it knows the others. */
-    if ((c->left && l->will_save) || (l->from_file[g] && !c->learned))
+    if ((c->left && l->will_save) || (c->granules[g].from_file && !c->learned))
         return;
     if (lease->serving && !(c->left && !c->dirty)) {
         if (manifest_must_outbid(c, g, now))
@@ -341,8 +326,8 @@ static void review(struct cluster *c, unsigned g, bool calm, int64_t now)
     }
     /* The voters may already have granted this node's claim as a standby, even if the holder is back. */
     if (!claims_wants(c, g, calm) && (lease->copied.number == 0 || c->left)) {
-        l->released[g] = lease->data_epoch;
-        l->from_file[g] = false;
+        c->granules[g].released = lease->data_epoch;
+        c->granules[g].from_file = false;
         serving_lease_drop(lease);
         return;
     }
@@ -355,9 +340,10 @@ static void review(struct cluster *c, unsigned g, bool calm, int64_t now)
             leases_begin_empty(c, g);
         return;
     }
-    if ((l->from_file[g] && claim_saved(c, g, now)) || wait_for_voters(c, g, now))
+    if ((c->granules[g].from_file && claim_saved(c, g, now)) || wait_for_voters(c, g, now))
         return;
-    advice = now < l->rest_us[g] ? SERVING_LEASE_GO_ON : serving_lease_advice(&l->terms, lease, now);
+    advice =
+        now < c->granules[g].backoff_us ? SERVING_LEASE_GO_ON : serving_lease_advice(&l->terms, lease, now);
     if (failover_give_up(c, g, advice))
         return;
     switch (advice) {
@@ -365,8 +351,8 @@ static void review(struct cluster *c, unsigned g, bool calm, int64_t now)
     case SERVING_LEASE_RAISE_EPOCH: return;
     case SERVING_LEASE_BEGIN: leases_begin_empty(c, g); return;
     case SERVING_LEASE_RELEASE:
-        l->released[g] = serving_lease_release(lease);
-        l->rest_us[g] = now + cluster_jitter(c, c->options.lease_us / 2);
+        c->granules[g].released = serving_lease_release(lease);
+        c->granules[g].backoff_us = now + cluster_jitter(c, c->options.lease_us / 2);
         return;
     }
 }
@@ -385,16 +371,17 @@ static void round_of_questions(struct cluster *c, int64_t now)
     urgent = urgent || l->must_raise_epochs;
     for (unsigned g = 0; g < granules_of(c); g++) {
         review(c, g, calm, now);
-        urgent = urgent || (l->serving_leases[g].data_epoch.number > 0 && !leases_vouched(c, g)) ||
-                 c->pull[g].boots > 0 || leases_donor(c, g)->boots > 0;
-        news = news || l->released[g].number > 0;
+        urgent = urgent || (c->granules[g].lease.data_epoch.number > 0 && !leases_vouched(c, g)) ||
+                 c->granules[g].source.boots > 0 || leases_donor(c, g)->boots > 0;
+        news = news || c->granules[g].released.number > 0;
     }
     leases_fetch(c);
     rest = urgent || news ? 0 : leases_rest(c, l->rounds++);
     for (unsigned voter = 0; voter < l->terms.voters; voter++)
         if (!(rest >> voter & 1))
             leases_ask_voter(c, voter);
-    memset(l->released, 0, granules_of(c) * sizeof *l->released);
+    for (unsigned g = 0; news && g < granules_of(c); g++)
+        c->granules[g].released = (struct data_epoch){0};
     pause_us = c->options.lease_us / (urgent ? URGENT_ROUNDS : ROUNDS);
     l->round_us = now + (urgent && pause_us > URGENT_US ? URGENT_US : pause_us);
 }
@@ -504,5 +491,5 @@ void leases_check(const struct cluster *c)
         voter_check(&c->leases->voter);
     vouches_check(c);
     for (unsigned g = 0; leases_kept(c) && g < granules_of(c); g++)
-        serving_lease_check(&c->leases->terms, &c->leases->serving_leases[g]);
+        serving_lease_check(&c->leases->terms, &c->granules[g].lease);
 }

@@ -61,14 +61,14 @@ static enum turn whose_turn(const struct cluster *c)
 
 static bool has_turn(const struct cluster *c, unsigned g, enum turn turn)
 {
-    const struct serving_lease *lease = &c->leases->serving_leases[g];
+    const struct serving_lease *lease = &c->granules[g].lease;
 
     if (!lease->keeps && wait_for_late_holder(c, g))
         return false;
-    if (turn == TURN_ALL || lease->serving || c->leases->from_file[g])
+    if (turn == TURN_ALL || lease->serving || c->granules[g].from_file)
         return true;
     if (lease->copied.number > 0 &&
-        !c->leases->failover[g].claim.is_transfer) /* also if the holder is back */
+        !c->granules[g].failover.claim.is_transfer) /* also if the holder is back */
         return turn >= TURN_STANDBYS;
     return cluster_life(c, &holders_at(c->table, g)->holder) != HOLDER_DEAD && turn >= TURN_HOLDERS;
 }
@@ -81,7 +81,7 @@ static uint64_t marks_of(const struct cluster *c, unsigned voter)
     uint64_t marks = 0, mark;
 
     for (unsigned g = 0; g < granules_of(c); g++)
-        if ((mark = serving_lease_mark(&l->terms, &l->serving_leases[g], voter)) != 0)
+        if ((mark = serving_lease_mark(&l->terms, &c->granules[g].lease, voter)) != 0)
             marks = voter_add_mark(marks, mark);
     return marks;
 }
@@ -116,7 +116,7 @@ void leases_hear(struct cluster *c, unsigned voter, const struct grant_message *
     } else if (m->type == GRANT_RENEWED && m->marks == marks_of(c, voter)) {
         for (unsigned g = 0; g < granules_of(c); g++)
             c->has_changes |=
-                serving_lease_renewed(&l->terms, &l->serving_leases[g], voter, m->asked_us, now);
+                serving_lease_renewed(&l->terms, &c->granules[g].lease, voter, m->asked_us, now);
     }
     for (unsigned i = 0; m->type == GRANT_ANSWERS && i < m->count; i++) {
         struct grant_item item = grant_message_item(m, i);
@@ -127,7 +127,7 @@ void leases_hear(struct cluster *c, unsigned voter, const struct grant_message *
                                 item.mark,
                                 false};
         c->has_changes |=
-            serving_lease_answered(&l->terms, &l->serving_leases[item.granule], voter, m->asked_us, &a, now);
+            serving_lease_answered(&l->terms, &c->granules[item.granule].lease, voter, m->asked_us, &a, now);
     }
 }
 
@@ -220,20 +220,22 @@ void leases_ask_voter(struct cluster *c, unsigned voter)
         if (!voter_answers(&l->heard[voter], renewal.asked_us, c->options.lease_us))
             return; /* this node will ask for more when the voter answers */
     }
-    for (unsigned g = 0; l->failover != NULL && g < granules_of(c); g++)
-        if (renewal.asked_us < l->failover[g].withdraws_us)
-            put(c, voter, &w, room, GRANT_WITHDRAW, &(struct grant_item){g, 0, l->failover[g].withdrawn, 0});
+    for (unsigned g = 0; l->has_standbys && g < granules_of(c); g++)
+        if (renewal.asked_us < c->granules[g].failover.withdraws_us)
+            put(c, voter, &w, room, GRANT_WITHDRAW,
+                &(struct grant_item){g, 0, c->granules[g].failover.withdrawn, 0});
     put(c, voter, &w, room, GRANT_WITHDRAW, NULL);
     for (unsigned g = 0; g < granules_of(c); g++)
-        if (l->released[g].number > 0)
-            put(c, voter, &w, room, GRANT_ASK, &(struct grant_item){g, GRANT_RELEASED, l->released[g], 0});
+        if (c->granules[g].released.number > 0)
+            put(c, voter, &w, room, GRANT_ASK,
+                &(struct grant_item){g, GRANT_RELEASED, c->granules[g].released, 0});
     put(c, voter, &w, room, GRANT_ASK, NULL);
     turn = whose_turn(c);
     for (unsigned g = 0; g < granules_of(c); g++) {
-        struct serving_lease *lease = &l->serving_leases[g];
+        struct serving_lease *lease = &c->granules[g].lease;
         struct grant_request q;
         if (lease->data_epoch.number == 0 || lease->copied.number > 0 || manifest_holds_back(c, g) ||
-            !c->learned || renewal.asked_us < l->rest_us[g] ||
+            !c->learned || renewal.asked_us < c->granules[g].backoff_us ||
             (!all && serving_lease_mark(&l->terms, lease, voter) != 0) || !has_turn(c, g, turn))
             continue;
         q = serving_lease_question(&l->terms, lease, g, voter, cluster_now(c));
@@ -241,8 +243,8 @@ void leases_ask_voter(struct cluster *c, unsigned voter)
             &(struct grant_item){g, q.serving ? GRANT_FLAG_SERVING : 0, q.data_epoch, q.mark});
     }
     put(c, voter, &w, room, GRANT_ASK, NULL);
-    for (unsigned g = 0; l->failover != NULL && g < granules_of(c); g++) {
-        const struct serving_lease *lease = &l->serving_leases[g];
+    for (unsigned g = 0; l->has_standbys && g < granules_of(c); g++) {
+        const struct serving_lease *lease = &c->granules[g].lease;
         if (lease->copied.number > 0 && lease->data_epoch.transfers == 0 && has_turn(c, g, turn))
             put(c, voter, &w, room, GRANT_TAKE_OVER,
                 &(struct grant_item){g, 0, lease->copied, lease->data_epoch.number});

@@ -7,62 +7,7 @@
 #include "cluster/standby_placement.h"
 #include "cluster/voters/grant_message.h"
 #include "cluster/voters/voters_heard.h"
-#include "cluster/voters/serving_lease.h"
 #include "cluster/voters/voter_message.h"
-
-/* A granule that this node has transferred, with the first process that asked for its data epoch. */
-struct yielded {
-    struct holder to;
-    uint64_t process;
-    struct data_epoch data_epoch;
-    uint32_t items;    /* of the serving lease that has ended */
-    bool is_announced; /* all in-sync standbys know of the transfer */
-};
-
-/* The last time that this node had to do without items of a granule; see leases_loss.c. */
-struct granule_loss {
-    uint32_t items;  /* of the serving lease that lacks them */
-    bool is_pending; /* this node has not served since */
-    bool had_holder, is_counted;
-};
-
-/* The basis on which this node claims the granule of a dead node. */
-struct claim {
-    struct holder dead;
-    struct manifest_entry manifest_entry;
-    bool has_replica; /* false: the donor that had transferred the granule to it still has all items */
-    bool is_transfer; /* no node has died; see failover_receive() */
-};
-
-/* A standby gives a failed claim up within this time, and then repeats its withdrawal for as long. */
-enum { WITHDRAWAL_LEASES = 3 };
-
-/* What failover.c and manifest.c know about one granule. Times are 0 while nothing waits. */
-struct failover {
-    struct data_epoch announced; /* the last data epoch that all in-sync standbys have confirmed */
-    struct data_epoch transfer;  /* with which this node has got the granule */
-    struct claim claim;          /* valid while the serving lease has `copied` */
-    int64_t claim_us;
-    struct data_epoch withdrawn; /* of the last claim that this node has given up */
-    int64_t withdraws_us;        /* until when it repeats that withdrawal */
-    struct claim offer;          /* from the donor that had transferred the granule to the dead node */
-    struct holder stale_donor;   /* was absent during a flush, so its offer is refused */
-    /* The data epochs of the last replica and of the last offer that the voters have refused. A node that was
-     * wrongly declared dead may leave a better replica later. */
-    struct data_epoch refused, refused_offer;
-    /* These two identify the replica that this node has offered last. */
-    struct data_epoch offered;
-    uint32_t offered_fence_count;
-    enum promotion promotion;
-    struct holder predecessor; /* the dead node whose replica `promotion` refers to */
-    uint32_t items;            /* of the serving lease to which the promotion belongs */
-    int64_t found_us;          /* since when this node could claim the granule with a replica */
-    int64_t awaits_us;         /* since when it waits for an offer, because its donor is dead */
-    int64_t lost_recipient_us; /* since when it keeps the items for the successor of its dead recipient */
-    int64_t missing_us;        /* since when the holder is dead */
-    int64_t outbid_us;         /* since when some voter has a later data epoch than the one that is served */
-    bool pulls_replica;        /* this node pulls the items from the standby of its donor */
-};
 
 /* A change of the voters that this node leads, or may have to lead; see leases_lead.c. */
 struct leading {
@@ -138,7 +83,6 @@ struct leases {
     struct recalled_place recalled;
     /* The rest is used only if this node is strict. */
     struct serving_lease_terms terms;
-    struct serving_lease *serving_leases;
     /* True if this node serves only what the voters allow. Until all nodes are strict, this node asks the
      * voters, but serves without their permission. */
     bool bound;
@@ -147,20 +91,15 @@ struct leases {
     bool first;   /* this node was alone, and other nodes get no keys from it before it needs leases */
     bool had_most;
     struct quorum_outage outage;
-    bool has_quorum; /* in this round; see wait_note_quorum() */
-    bool *served;    /* whether the table and the next view regard this node as serving the granule */
-    int64_t *until_us, *rest_us;
-    uint32_t *items;             /* the values that were published last */
-    struct data_epoch *released; /* data epochs whose release the voters have yet to learn */
-    struct yielded *yielded;
-    struct granule_loss losses[GRANULES_MAX];
-    bool will_save;  /* this node has left, and its items will be saved; see leases_keep.c */
-    bool *from_file; /* the items of the granule come from a file, and no lease has begun yet */
+    bool has_quorum;   /* in this round; see wait_note_quorum() */
+    int64_t *until_us; /* for each granule; see the hook `leased` */
+    uint32_t *items;   /* the values that were published last */
+    bool will_save;    /* this node has left, and its items will be saved; see leases_keep.c */
     int64_t started_us;
     int64_t rest_since_us, rest_asked_us; /* for notes_all_rest() */
     int64_t whole_us;          /* for leases_wait_for_items(): since when all granules have been served */
     struct cluster_kept *kept; /* what this voter has read from the save-file, until it starts */
-    struct failover *failover; /* for each granule; NULL: the option standby is off */
+    bool has_standbys;         /* the option standby is on */
     bool keeps_keys;           /* see cluster_set_keeps_keys() */
     struct holder succeeded;   /* the last dead node of which this one has taken over a granule */
     int64_t succeeded_us;
@@ -181,15 +120,10 @@ struct leases {
     bool knows_vouches;
 };
 
-static inline unsigned granules_of(const struct cluster *c)
-{
-    return c->options.rules.granules;
-}
-
 /* Returns true if this node asks for leases, because it is strict and there are voters. */
 static inline bool leases_kept(const struct cluster *c)
 {
-    return c->leases != NULL && c->leases->serving_leases != NULL;
+    return c->leases != NULL && c->options.strict;
 }
 
 /* ---- leases.c ---- */

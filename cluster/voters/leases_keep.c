@@ -26,7 +26,7 @@ enum { HOLD_LEASES = 15 };
  * them as soon as a view says that this node serves the granule. `items` is the number in the last view. */
 static bool has_valid_items(const struct cluster *c, unsigned g)
 {
-    const struct serving_lease *lease = &c->leases->serving_leases[g];
+    const struct serving_lease *lease = &c->granules[g].lease;
 
     return lease->keeps && lease->copied.number == 0 && lease->items == c->leases->items[g] &&
            (!lease->serving || c->state.view->holder[g] == c->state.self);
@@ -48,7 +48,7 @@ void leases_leave(struct cluster *c)
                    (!notes_others_stay(c) || !leases_reach_most(c));
     for (unsigned g = 0; l->will_save && g < granules_of(c); g++)
         if (!has_valid_items(c, g))
-            serving_lease_drop(&l->serving_leases[g]);
+            serving_lease_drop(&c->granules[g].lease);
 }
 
 /* Returns which of the voters in cluster-seeds this node is, by its address. If it is none, or if the address
@@ -89,8 +89,8 @@ struct cluster_kept *cluster_keep(struct cluster *c)
     k->place = place_of(c);
     for (unsigned g = 0; g < k->granules; g++) {
         k->granule[g].voter = voter_keep(&l->voter, g);
-        if (l->serving_leases[g].copied.number == 0)
-            k->granule[g].items = serving_lease_save(&l->serving_leases[g]);
+        if (c->granules[g].lease.copied.number == 0)
+            k->granule[g].items = serving_lease_save(&c->granules[g].lease);
     }
     return k;
 }
@@ -111,8 +111,9 @@ void cluster_recall(struct cluster *c, struct cluster_kept *kept, uint32_t *item
     for (unsigned g = 0; g < granules_of(c); g++) {
         const struct data_epoch *data_epoch = &kept->granule[g].items;
 
-        l->from_file[g] = data_epoch->number > 0 && serving_lease_receive(&l->serving_leases[g], data_epoch);
-        items[g] = l->items[g] = l->from_file[g] ? l->serving_leases[g].items : 0;
+        c->granules[g].from_file =
+            data_epoch->number > 0 && serving_lease_receive(&c->granules[g].lease, data_epoch);
+        items[g] = l->items[g] = c->granules[g].from_file ? c->granules[g].lease.items : 0;
     }
 }
 
@@ -178,6 +179,6 @@ bool leases_wait_for_items(struct cluster *c)
 
 bool leases_saved(const struct cluster *c, unsigned g)
 {
-    return leases_kept(c) && c->leases->from_file[g] &&
+    return leases_kept(c) && c->granules[g].from_file &&
            cluster_life(c, &holders_at(c->table, g)->holder) != HOLDER_LIVES;
 }

@@ -19,9 +19,9 @@ static bool has_failed(const struct cluster *c, const struct holder *process)
 
 void loss_expect(struct cluster *c, unsigned g)
 {
-    c->leases->losses[g] = (struct granule_loss){.items = c->leases->serving_leases[g].items,
-                                                 .is_pending = true,
-                                                 .had_holder = holders_at(c->table, g)->version > 0};
+    c->granules[g].loss = (struct granule_loss){.items = c->granules[g].lease.items,
+                                                .is_pending = true,
+                                                .had_holder = holders_at(c->table, g)->version > 0};
 }
 
 void loss_give_up_on(struct cluster *c, unsigned g, const struct holder *process)
@@ -36,13 +36,12 @@ void loss_give_up_on(struct cluster *c, unsigned g, const struct holder *process
 
 void loss_confirm(struct cluster *c, unsigned g)
 {
-    struct granule_loss *loss = &c->leases->losses[g];
+    struct granule_loss *loss = &c->granules[g].loss;
 
-    if (!loss->is_pending || !c->leases->serving_leases[g].serving)
+    if (!loss->is_pending || !c->granules[g].lease.serving)
         return;
     loss->is_pending = false;
-    loss->is_counted =
-        loss->items == c->leases->serving_leases[g].items && is_reported(c, g, loss->had_holder);
+    loss->is_counted = loss->items == c->granules[g].lease.items && is_reported(c, g, loss->had_holder);
     loss_announce(c, g);
 }
 
@@ -52,15 +51,14 @@ void loss_announce(struct cluster *c, unsigned g)
     struct held held = *holders_at(c->table, g);
     struct holder self = cluster_self(c);
 
-    if (!leases_rule(c) || !c->leases->losses[g].is_counted ||
-        c->leases->losses[g].items != c->leases->serving_leases[g].items ||
-        !holder_equals(&held.holder, &self))
+    if (!leases_rule(c) || !c->granules[g].loss.is_counted ||
+        c->granules[g].loss.items != c->granules[g].lease.items || !holder_equals(&held.holder, &self))
         return;
     held.version = holders_after_loss(held.version);
     if (!holders_merge(c->table, g, &held))
         return;
     if (held.source.boots > 0) { /* the donor is about to drop its items */
-        c->tell[g] = held.source;
+        c->granules[g].tell = held.source;
         c->to_tell = true;
     }
     spread_news(c, g);

@@ -8,29 +8,25 @@
 
 void leases_yield(struct cluster *c, unsigned g, const struct holder *to)
 {
-    struct leases *l = c->leases;
-
     if (!leases_kept(c))
         return;
-    l->yielded[g] =
-        (struct yielded){.to = *to, .items = l->serving_leases[g].items, .is_announced = !standbys_exist(c)};
-    l->yielded[g].data_epoch = serving_lease_give(&l->serving_leases[g]);
-    l->served[g] = false;
+    c->granules[g].yielded =
+        (struct yielded){.to = *to, .items = c->granules[g].lease.items, .is_announced = !standbys_exist(c)};
+    c->granules[g].yielded.data_epoch = serving_lease_give(&c->granules[g].lease);
+    c->granules[g].is_served = false;
 }
 
 void leases_given(struct cluster *c, unsigned g)
 {
-    struct leases *l = c->leases;
-
-    if (!leases_kept(c) || l->serving_leases[g].serving)
+    if (!leases_kept(c) || c->granules[g].lease.serving)
         return;
     /* The wait for the data epoch begins now, even if this node has wanted the granule before. */
-    l->serving_leases[g].since_us = 0;
-    if (l->serving_leases[g].data_epoch.number == 0)
+    c->granules[g].lease.since_us = 0;
+    if (c->granules[g].lease.data_epoch.number == 0)
         return;
-    l->released[g] = l->serving_leases[g].data_epoch;
-    l->from_file[g] = false;
-    serving_lease_drop(&l->serving_leases[g]);
+    c->granules[g].released = c->granules[g].lease.data_epoch;
+    c->granules[g].from_file = false;
+    serving_lease_drop(&c->granules[g].lease);
 }
 
 /* If this node needs leases, it pulls no items before it knows their data epoch, so `pull` still has the
@@ -43,10 +39,10 @@ const struct holder *leases_donor(const struct cluster *c, unsigned g)
     struct holder self;
     struct vitals vitals;
 
-    if (c->leases->serving_leases[g].data_epoch.number > 0)
+    if (c->granules[g].lease.data_epoch.number > 0)
         return &nobody;
-    if (c->leases->bound || c->pull[g].boots > 0)
-        return &c->pull[g];
+    if (c->leases->bound || c->granules[g].source.boots > 0)
+        return &c->granules[g].source;
     self = cluster_self(c);
     if (!holder_equals(&held->holder, &self) || holder_equals(&held->source, &self) ||
         cluster_life(c, &held->source) != HOLDER_LIVES ||
@@ -91,10 +87,10 @@ void leases_tell_data_epochs(struct cluster *c, const struct message_sender *fro
     grant_write(&w, room, sizeof room, granules_of(c), &reply);
     for (unsigned i = 0; i < m->count; i++) {
         struct grant_item item = grant_message_item(m, i);
-        struct yielded *y = &c->leases->yielded[item.granule];
+        struct yielded *y = &c->granules[item.granule].yielded;
         if (y->data_epoch.number > 0 && !y->is_announced && standbys_exist(c))
             continue; /* the other node asks again */
-        if (c->leases->failover != NULL && !node_id_equals(&y->to.id, &from->id))
+        if (c->leases->has_standbys && !node_id_equals(&y->to.id, &from->id))
             continue; /* the request is for an earlier process of this node, whose standby has the items */
         if (node_id_equals(&y->to.id, &from->id) && (y->process == 0 || y->process == m->asker)) {
             y->process = m->asker;

@@ -165,7 +165,7 @@ static void ask_others(struct cluster *c, const struct voters_record *next)
 
     find_places(c, next, places);
     for (unsigned g = 0; leases_kept(c) && g < granules_of(c); g++)
-        serving_lease_adopt(&l->terms, &l->serving_leases[g], places, cluster_now(c));
+        serving_lease_adopt(&l->terms, &c->granules[g].lease, places, cluster_now(c));
     for (unsigned s = 0; s < VOTERS_MAX; s++) {
         if (places[s] == VOTERS_MAX)
             continue;
@@ -184,7 +184,7 @@ static void start_over(struct cluster *c)
     struct leases *l = c->leases;
 
     for (unsigned g = 0; leases_kept(c) && g < granules_of(c); g++)
-        serving_lease_drop(&l->serving_leases[g]);
+        serving_lease_drop(&c->granules[g].lease);
     l->outage = (struct quorum_outage){0};
     voter_start_over(&l->voter, cluster_now(c));
 }

@@ -79,9 +79,9 @@ static bool absent_voters_are_gone(const struct cluster *c)
 static bool is_undecided(const struct cluster *c, unsigned g, int64_t now)
 {
     const struct leases *l = c->leases;
-    const struct serving_lease *lease = &l->serving_leases[g];
+    const struct serving_lease *lease = &c->granules[g].lease;
 
-    if (lease->copied.number > 0 && (cluster_life(c, &l->failover[g].claim.dead) == HOLDER_LIVES ||
+    if (lease->copied.number > 0 && (cluster_life(c, &c->granules[g].failover.claim.dead) == HOLDER_LIVES ||
                                      lease->highest.number > lease->data_epoch.number))
         return false;
     return serving_lease_is_undecided(&l->terms, lease, now) &&
@@ -94,10 +94,10 @@ static bool completes_takeover(const struct cluster *c, unsigned g, int64_t now)
 {
     const struct leases *l = c->leases;
 
-    return l->serving_leases[g].copied.number > 0 && l->failover[g].claim.has_replica &&
-           holder_equals(&l->failover[g].claim.dead, &l->succeeded) &&
+    return c->granules[g].lease.copied.number > 0 && c->granules[g].failover.claim.has_replica &&
+           holder_equals(&c->granules[g].failover.claim.dead, &l->succeeded) &&
            now - l->succeeded_us < TAKEOVER_LEASES * c->options.lease_us &&
-           !serving_lease_is_hopeless(&l->terms, &l->serving_leases[g]);
+           !serving_lease_is_hopeless(&l->terms, &c->granules[g].lease);
 }
 
 /* Without a quorum, this node asks for nothing and keeps no other node waiting (whose_turn()). So that time
@@ -105,7 +105,7 @@ static bool completes_takeover(const struct cluster *c, unsigned g, int64_t now)
 bool wait_for_voters(struct cluster *c, unsigned g, int64_t now)
 {
     struct leases *l = c->leases;
-    struct serving_lease *lease = &l->serving_leases[g];
+    struct serving_lease *lease = &c->granules[g].lease;
 
     if (completes_takeover(c, g, now))
         return true;
@@ -116,7 +116,7 @@ bool wait_for_voters(struct cluster *c, unsigned g, int64_t now)
     if (now - lease->undecided_us >= max_wait_us(c))
         return false;
     if (lease->copied.number > 0)
-        l->failover[g].claim_us = now;
+        c->granules[g].failover.claim_us = now;
     return true;
 }
 
@@ -184,6 +184,6 @@ void cluster_flushed(struct cluster *c)
         const struct holder *donor = &holders_at(c->table, g)->source;
 
         if (donor->boots > 0 && cluster_life(c, donor) == HOLDER_DEAD)
-            c->leases->failover[g].stale_donor = *donor;
+            c->granules[g].failover.stale_donor = *donor;
     }
 }

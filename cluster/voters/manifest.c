@@ -10,7 +10,7 @@
 /* Returns true if this node has transferred the granule, and the recipient still pulls its items. */
 static bool is_donor(const struct cluster *c, unsigned g)
 {
-    return c->given[g].boots > 0 && c->leases->yielded[g].data_epoch.number > 0;
+    return c->granules[g].recipient.boots > 0 && c->granules[g].yielded.data_epoch.number > 0;
 }
 
 static unsigned granules_in_manifest(const struct cluster *c)
@@ -20,21 +20,20 @@ static unsigned granules_in_manifest(const struct cluster *c)
 
 static void fill_manifest_entry(const struct cluster *c, unsigned g, struct manifest_entry *entry)
 {
-    const struct leases *l = c->leases;
-    const struct serving_lease *lease = &l->serving_leases[g];
+    const struct serving_lease *lease = &c->granules[g].lease;
 
-    entry->transfer = c->pull[g].boots > 0 ? TRANSFER_RECIPIENT
-                      : is_donor(c, g)     ? TRANSFER_DONOR
-                                           : TRANSFER_NONE;
+    entry->transfer = c->granules[g].source.boots > 0 ? TRANSFER_RECIPIENT
+                      : is_donor(c, g)                ? TRANSFER_DONOR
+                                                      : TRANSFER_NONE;
     if (lease->keeps && lease->copied.number == 0) {
         entry->data_epoch = lease->data_epoch;
         entry->items = lease->items;
-        if (c->pull[g].boots > 0 && !l->failover[g].pulls_replica)
-            entry->source = c->pull[g];
+        if (c->granules[g].source.boots > 0 && !c->granules[g].failover.pulls_replica)
+            entry->source = c->granules[g].source;
     } else if (is_donor(c, g)) {
-        entry->data_epoch = data_epoch_before_transfer(&l->yielded[g].data_epoch);
-        entry->items = l->yielded[g].items;
-        entry->recipient = c->given[g];
+        entry->data_epoch = data_epoch_before_transfer(&c->granules[g].yielded.data_epoch);
+        entry->items = c->granules[g].yielded.items;
+        entry->recipient = c->granules[g].recipient;
     }
 }
 
@@ -45,23 +44,22 @@ void cluster_manifest(const struct cluster *c, struct manifest_entry *manifest)
         fill_manifest_entry(c, g, &manifest[g]);
 }
 
-static bool is_unannounced(const struct leases *l, unsigned g)
+static bool is_unannounced(const struct cluster *c, unsigned g)
 {
-    const struct serving_lease *lease = &l->serving_leases[g];
+    const struct serving_lease *lease = &c->granules[g].lease;
 
     return lease->keeps && !lease->serving && lease->copied.number == 0 &&
-           data_epoch_compare(&lease->data_epoch, &l->failover[g].announced) != 0;
+           data_epoch_compare(&lease->data_epoch, &c->granules[g].failover.announced) != 0;
 }
 
 void cluster_on_manifest_acked(struct cluster *c)
 {
-    struct leases *l = c->leases;
     bool has_waited = false;
 
     for (unsigned g = 0, count = granules_in_manifest(c); g < count; g++) {
-        has_waited |= is_unannounced(l, g);
-        l->failover[g].announced = l->serving_leases[g].data_epoch;
-        l->yielded[g].is_announced = true;
+        has_waited |= is_unannounced(c, g);
+        c->granules[g].failover.announced = c->granules[g].lease.data_epoch;
+        c->granules[g].yielded.is_announced = true;
     }
     if (has_waited)
         leases_now(c);
@@ -69,14 +67,14 @@ void cluster_on_manifest_acked(struct cluster *c)
 
 bool manifest_holds_back(const struct cluster *c, unsigned g)
 {
-    return standbys_exist(c) && is_unannounced(c->leases, g);
+    return standbys_exist(c) && is_unannounced(c, g);
 }
 
 /* A standby looks for a replica of the holder that its own table names. After a takeover, only this node can
  * tell it who the new holder is. */
 static bool is_untold(const struct cluster *c, unsigned g)
 {
-    const struct serving_lease *lease = &c->leases->serving_leases[g];
+    const struct serving_lease *lease = &c->granules[g].lease;
 
     return c->news_us != NEVER_US && lease->serving && lease->data_epoch.transfers == 0 &&
            rumours_has(c->news, g);
@@ -85,13 +83,13 @@ static bool is_untold(const struct cluster *c, unsigned g)
 bool cluster_is_recovering(const struct cluster *c)
 {
     for (unsigned g = 0, count = granules_in_manifest(c); g < count; g++) {
-        const struct leases *l = c->leases;
-        const struct failover *failover = &l->failover[g];
+        const struct failover *failover = &c->granules[g].failover;
 
         if (failover->promotion != PROMOTION_NONE || failover->awaits_us != 0 ||
-            failover->lost_recipient_us != 0 || is_untold(c, g) || l->serving_leases[g].copied.number > 0 ||
-            (c->pull[g].boots > 0 && failover->pulls_replica) ||
-            (c->given[g].boots > 0 && !holder_equals(&c->given[g], &l->yielded[g].to)))
+            failover->lost_recipient_us != 0 || is_untold(c, g) || c->granules[g].lease.copied.number > 0 ||
+            (c->granules[g].source.boots > 0 && failover->pulls_replica) ||
+            (c->granules[g].recipient.boots > 0 &&
+             !holder_equals(&c->granules[g].recipient, &c->granules[g].yielded.to)))
             return true;
     }
     return false;
@@ -115,7 +113,7 @@ static bool may_raise_epochs(const struct cluster *c)
 
         alive |= (uint32_t)(r != NULL && r->state == MEMBER_ALIVE) << s;
     }
-    while (g < granules_of(c) && !l->serving_leases[g].serving)
+    while (g < granules_of(c) && !c->granules[g].lease.serving)
         g++;
     return g == granules_of(c) || (leases_most_have_answered(c, l->raise_us) &&
                                    (!c->draining || voters_are_enough(&l->terms.sets, alive)));
@@ -131,8 +129,8 @@ static bool end_leases(struct cluster *c)
     if (cluster_now(c) < l->expiry_us)
         return false;
     for (unsigned g = 0; g < granules_of(c); g++) {
-        if (l->serving_leases[g].serving)
-            serving_lease_end(&l->serving_leases[g]);
+        if (c->granules[g].lease.serving)
+            serving_lease_end(&c->granules[g].lease);
     }
     l->expiry_us = 0;
     leases_look(c);
@@ -147,12 +145,12 @@ void failover_raise_epochs(struct cluster *c)
         return;
     l->must_raise_epochs = false;
     for (unsigned g = 0; g < granules_of(c); g++) {
-        serving_lease_lapse(&l->terms, &l->serving_leases[g], cluster_now(c));
-        if (l->serving_leases[g].serving)
-            serving_lease_raise_epoch(&l->terms, &l->serving_leases[g]);
-        else if (l->serving_leases[g].keeps && l->serving_leases[g].copied.number == 0)
+        serving_lease_lapse(&l->terms, &c->granules[g].lease, cluster_now(c));
+        if (c->granules[g].lease.serving)
+            serving_lease_raise_epoch(&l->terms, &c->granules[g].lease);
+        else if (c->granules[g].lease.keeps && c->granules[g].lease.copied.number == 0)
             /* The voters get no release and keep their grants, so the standby has no head start. */
-            (void)serving_lease_release(&l->serving_leases[g]);
+            (void)serving_lease_release(&c->granules[g].lease);
     }
 }
 
@@ -176,7 +174,7 @@ void cluster_transfer_to_self(struct cluster *c)
     CHECK(!l->must_raise_epochs && l->expiry_us == 0);
     l->expiry_us = cluster_now(c);
     for (unsigned g = 0; l->bound && g < granules_of(c); g++) {
-        if (l->serving_leases[g].serving && l->until_us[g] > l->expiry_us)
+        if (c->granules[g].lease.serving && l->until_us[g] > l->expiry_us)
             l->expiry_us = l->until_us[g];
     }
     cluster_raise_epochs(c);
@@ -200,12 +198,12 @@ bool fence_is_deferred(const struct cluster *c)
 bool manifest_must_outbid(struct cluster *c, unsigned g, int64_t now)
 {
     struct leases *l = c->leases;
-    bool is_outbid = serving_lease_advice(&l->terms, &l->serving_leases[g], now) == SERVING_LEASE_RAISE_EPOCH;
+    bool is_outbid = serving_lease_advice(&l->terms, &c->granules[g].lease, now) == SERVING_LEASE_RAISE_EPOCH;
     struct failover *failover;
 
     if (!l->needs_replica || !standbys_exist(c))
         return is_outbid;
-    failover = &l->failover[g];
+    failover = &c->granules[g].failover;
     if (!is_outbid || l->defers_fence)
         failover->outbid_us = 0;
     else if (failover->outbid_us == 0)
@@ -218,7 +216,7 @@ bool cluster_has_raised_epochs(const struct cluster *c)
     if (leases_kept(c) && c->leases->must_raise_epochs)
         return false;
     for (unsigned g = 0; leases_kept(c) && g < granules_of(c); g++) {
-        if (c->leases->serving_leases[g].serving && !leases_vouched(c, g))
+        if (c->granules[g].lease.serving && !leases_vouched(c, g))
             return false;
     }
     return true;

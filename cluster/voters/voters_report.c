@@ -43,7 +43,7 @@ static unsigned vouching(const struct cluster *c)
     unsigned least = (unsigned)__builtin_popcount(work);
 
     for (unsigned g = 0; g < granules_of(c); g++) {
-        const struct serving_lease *lease = &l->serving_leases[g];
+        const struct serving_lease *lease = &c->granules[g].lease;
         uint32_t vouch = lease->serving ? work & serving_lease_vouched(&l->terms, lease, now) : work;
 
         if (vouch != work && (unsigned)__builtin_popcount(vouch) < least)
@@ -63,8 +63,8 @@ static bool is_fragile(const struct cluster *c)
     for (unsigned s = 0; s < l->record.count; s++)
         living |= (uint32_t)(leases_who_has(c, s) != NULL) << s;
     for (unsigned g = 0; g < granules_of(c); g++)
-        if (l->serving_leases[g].serving)
-            vouch &= serving_lease_vouched(&l->terms, &l->serving_leases[g], now);
+        if (c->granules[g].lease.serving)
+            vouch &= serving_lease_vouched(&l->terms, &c->granules[g].lease, now);
     /* The last round stands for the crash of a node that is no voter. */
     for (unsigned s = 0; s <= l->record.count; s++)
         if (voters_are_enough(&l->terms.sets, living & ~(1U << s)) &&
@@ -82,7 +82,7 @@ static void find_vouches(const struct cluster *c, int64_t until_us[VOTERS_MAX])
     for (unsigned s = 0; s < VOTERS_MAX; s++)
         until_us[s] = NEVER_US;
     for (unsigned g = 0; g < granules_of(c); g++) {
-        const struct serving_lease *lease = &l->serving_leases[g];
+        const struct serving_lease *lease = &c->granules[g].lease;
 
         if (!lease->keeps || lease->copied.number > 0) /* a pending claim is not in the manifest */
             continue;

@@ -10,7 +10,7 @@
 
 bool fleet_strict = true;
 
-static unsigned granules_of(const struct fleet *f)
+static unsigned granules_in(const struct fleet *f)
 {
     return f->options.rules.granules;
 }
@@ -39,7 +39,7 @@ static void find_value(struct fleet_node *n, const struct cluster_state *state, 
 
 static void write_values(struct fleet *f, unsigned node)
 {
-    for (unsigned g = 0; g < granules_of(f); g++)
+    for (unsigned g = 0; g < granules_in(f); g++)
         if (f->nodes[node].serves[g] && fleet_serves(f, node, g))
             f->nodes[node].value[g] = ++f->written[g];
 }
@@ -59,7 +59,7 @@ static void on_publish(void *owner, const struct cluster_state *state, enum clus
     n->epoch = state->view->epoch;
     n->publications++;
     n->pulls = 0;
-    for (unsigned g = 0; g < granules_of(f); g++) {
+    for (unsigned g = 0; g < granules_in(f); g++) {
         bool serves = state->self != NOBODY && state->view->holder[g] == state->self;
         if (n->serves[g] && !serves)
             n->serves_until[g] = now + takes;
@@ -88,7 +88,7 @@ static void on_leased(void *owner, const int64_t *until_us)
 {
     struct fleet_node *n = owner;
 
-    for (unsigned g = 0; g < granules_of(n->fleet); g++) {
+    for (unsigned g = 0; g < granules_in(n->fleet); g++) {
         if (until_us[g] > 0)
             n->lease_until[g] = until_us[g];
         n->cut += n->serves[g] && until_us[g] == 0;
@@ -289,7 +289,7 @@ void fleet_start_acquainted(struct fleet *f)
     view = view_pin(f->nodes[0].cluster->state.view);
     for (unsigned i = 0; i < f->count; i++) {
         struct cluster *c = f->nodes[i].cluster;
-        for (unsigned g = 0; g < granules_of(f); g++) {
+        for (unsigned g = 0; g < granules_in(f); g++) {
             const struct view_member *m = &view->members[view->owner[g]];
             holders_merge(c->table, g, &(struct held){1, {m->id, m->incarnation >> 16}, {{{0}}, 0}});
         }
@@ -315,7 +315,7 @@ void fleet_kill(struct fleet *f, unsigned node)
     fleet_standbys_end(n);
     n->pulls = 0;
     n->writes_us = 0;
-    for (unsigned g = 0; g < granules_of(f); g++) {
+    for (unsigned g = 0; g < granules_in(f); g++) {
         if (n->file == NULL)
             n->value[g] = n->items[g] = 0;
         n->serves[g] = false;
@@ -348,7 +348,7 @@ void fleet_wipe(struct fleet *f, unsigned node)
 /* Reports the granules that the node has pulled by now. */
 static void pull(struct fleet *f, struct fleet_node *n)
 {
-    for (unsigned g = 0; g < granules_of(f); g++)
+    for (unsigned g = 0; g < granules_in(f); g++)
         if (n->pulls_until[g] > 0 && n->pulls_until[g] <= world_now_us(f->world))
             cluster_pulled(n->cluster, (uint16_t)g);
 }
@@ -403,7 +403,7 @@ static void watch(struct fleet *f)
     int64_t now = world_now_us(f->world);
 
     watch_pairs(f, now);
-    for (unsigned g = 0; g < granules_of(f); g++) {
+    for (unsigned g = 0; g < granules_in(f); g++) {
         unsigned first = f->count;
         for (unsigned i = 0; i < f->count; i++) {
             if (!fleet_serves(f, i, g))
@@ -425,7 +425,7 @@ void fleet_forgive(struct fleet *f)
 {
     f->doubled = 0;
     f->doubled_worst_us = f->unserved_worst_us = 0;
-    for (unsigned g = 0; g < granules_of(f); g++)
+    for (unsigned g = 0; g < granules_in(f); g++)
         f->unserved_us[g] = 0;
 }
 
@@ -473,7 +473,7 @@ unsigned fleet_unserved(const struct fleet *f)
 {
     unsigned unserved = 0;
 
-    for (unsigned g = 0; g < granules_of(f); g++) {
+    for (unsigned g = 0; g < granules_in(f); g++) {
         unsigned servers = 0;
         for (unsigned i = 0; i < f->count; i++)
             servers += fleet_serves(f, i, g);
@@ -496,7 +496,7 @@ bool fleet_routes(const struct fleet *f, unsigned node)
         if (member != NOBODY)
             index[member] = (uint16_t)i;
     }
-    for (unsigned g = 0; good && g < granules_of(f); g++)
+    for (unsigned g = 0; good && g < granules_in(f); g++)
         good = view->holder[g] != NOBODY && index[view->holder[g]] != NOBODY &&
                f->nodes[index[view->holder[g]]].serves[g];
     return good;
@@ -506,7 +506,7 @@ unsigned fleet_share(const struct fleet *f, unsigned node)
 {
     unsigned share = 0;
 
-    for (unsigned g = 0; g < granules_of(f); g++)
+    for (unsigned g = 0; g < granules_in(f); g++)
         share += f->nodes[node].serves[g];
     return share;
 }

@@ -37,7 +37,7 @@ struct fleet_standby {
     uint32_t *fence_count_of;
 };
 
-static unsigned granules_of(const struct fleet *f)
+static unsigned granules_in(const struct fleet *f)
 {
     return f->options.rules.granules;
 }
@@ -78,8 +78,8 @@ static struct fleet_replica *add_replica(struct fleet_node *standby_node, const 
 
     *e = (struct fleet_replica){.older = standby_node->standby->replicas,
                                 .holder = cluster_self(of->cluster),
-                                .manifest = zeroes(granules_of(of->fleet), sizeof *e->manifest),
-                                .value = zeroes(granules_of(of->fleet), sizeof *e->value)};
+                                .manifest = zeroes(granules_in(of->fleet), sizeof *e->manifest),
+                                .value = zeroes(granules_in(of->fleet), sizeof *e->value)};
     return standby_node->standby->replicas = e;
 }
 
@@ -183,7 +183,7 @@ static void read_and_write(struct fleet_node *n, unsigned g)
 static void write_replica(const struct fleet_node *n, struct fleet_replica *e)
 {
     cluster_manifest(n->cluster, e->manifest);
-    for (unsigned g = 0; g < granules_of(n->fleet); g++) {
+    for (unsigned g = 0; g < granules_in(n->fleet); g++) {
         e->manifest[g].has_items = e->manifest[g].items == n->items[g];
         e->value[g] = n->value[g];
     }
@@ -252,7 +252,7 @@ void fleet_standbys_step(struct fleet_node *n)
     if (!world_connects(n->fleet->world, n->index, n->index))
         return; /* it is frozen */
     settles = tend_standby(n);
-    for (unsigned g = 0; settles && g < granules_of(n->fleet); g++) {
+    for (unsigned g = 0; settles && g < granules_in(n->fleet); g++) {
         if (!n->serves[g] || state->source[g] == SOURCE_AWAITED || !fleet_serves(n->fleet, n->index, g))
             continue;
         if (state->source[g] == NOBODY)
@@ -271,7 +271,7 @@ void fleet_standbys_step(struct fleet_node *n)
 void fleet_standbys_start(struct fleet_node *n, struct cluster_hooks *hooks)
 {
     n->standby = zeroes(1, sizeof *n->standby);
-    n->standby->promotions = zeroes(granules_of(n->fleet), sizeof *n->standby->promotions);
+    n->standby->promotions = zeroes(granules_in(n->fleet), sizeof *n->standby->promotions);
     n->standby->fence_count_of = zeroes(n->fleet->count, sizeof *n->standby->fence_count_of);
     hooks->manifest_entry = on_manifest_entry;
     hooks->takes_over = on_takes_over;

@@ -203,7 +203,7 @@ struct transfer {
 
 static const struct serving_lease *serving_lease_at(const struct fleet *f, unsigned node, unsigned granule)
 {
-    return &f->nodes[node].cluster->leases->serving_leases[granule];
+    return &f->nodes[node].cluster->granules[granule].lease;
 }
 
 /* Raises the weight of the recipient, and runs until some node has transferred a granule to it. Pulls are
@@ -215,7 +215,8 @@ static struct transfer begin_transfer(struct fleet *f, unsigned recipient)
     for (int64_t us = 0; us < 5 * FLEET_SECOND; us += FLEET_MS) {
         for (unsigned i = 0; i < f->count; i++) {
             for (unsigned g = 0; g < GRANULES_MIN; g++) {
-                if (node_id_equals(&f->nodes[i].cluster->given[g].id, &f->nodes[recipient].cluster->self))
+                if (node_id_equals(&f->nodes[i].cluster->granules[g].recipient.id,
+                                   &f->nodes[recipient].cluster->self))
                     return (struct transfer){g, i, recipient};
             }
         }
@@ -359,9 +360,9 @@ static void a_transfer_may_be_lower_than_an_earlier_data_epoch_of_the_recipient(
         cut_feed(f, transfer.donor, true); /* so the transfers from other nodes arrive first */
         fleet_run(f, 800 * FLEET_MS);
         for (unsigned g = 0; g < GRANULES_MIN; g++) {
-            struct serving_lease *t = &f->nodes[transfer.recipient].cluster->leases->serving_leases[g];
+            struct serving_lease *t = &f->nodes[transfer.recipient].cluster->granules[g].lease;
 
-            if (!node_id_equals(&f->nodes[transfer.donor].cluster->given[g].id,
+            if (!node_id_equals(&f->nodes[transfer.donor].cluster->granules[g].recipient.id,
                                 &f->nodes[transfer.recipient].cluster->self))
                 continue;
             given++;
@@ -393,7 +394,7 @@ static void a_recipient_waits_for_the_data_epoch_after_a_failed_claim(void **sta
         assert_true(us < 5 * FLEET_SECOND);
         for (unsigned g = 0; g < GRANULES_MIN; g++) {
             if (!serving_lease_at(f, 0, g)->serving)
-                recipient->leases->serving_leases[g].since_us = 1; /* like failover_give_up() */
+                recipient->granules[g].lease.since_us = 1; /* like failover_give_up() */
         }
         fleet_run(f, 50);
     }
@@ -431,13 +432,13 @@ static void an_offer_lasts_until_the_recipient_knows_of_the_death(void **state)
 
         until_recipient_serves(f, transfer);
         f->nodes[transfer.recipient].pulls_until[transfer.granule] += 10 * FLEET_SECOND;
-        f->nodes[standby_node].cluster->given[transfer.granule] = cluster_self(recipient);
+        f->nodes[standby_node].cluster->granules[transfer.granule].recipient = cluster_self(recipient);
         holder_write_list(&w, room, sizeof room, HOLDER_GIVEN, GRANULES_MIN, cluster_self(recipient).boots);
         assert_true(holder_write_granule(&w, transfer.granule));
         assert_true(holder_message_read(holder_write_end(&w, 0), GRANULES_MIN, &question));
         claims_message(recipient, &from, &question);
         fleet_run(f, 100 * FLEET_MS);
-        assert_true(f->nodes[standby_node].cluster->given[transfer.granule].boots > 0);
+        assert_true(f->nodes[standby_node].cluster->granules[transfer.granule].recipient.boots > 0);
         ends_without_loss(f);
     }
 }
@@ -459,12 +460,13 @@ static void the_recipient_refuses_a_replica_with_a_lower_fence_count(void **stat
     assert_true(fleet_standby_of(f, transfer.donor) != first);
     fleet_drop_replica(f, transfer.donor);
     crash(f, transfer.donor, false);
-    for (int64_t us = 0; holder_equals(&recipient->pull[transfer.granule], &donor); us += FLEET_MS) {
+    for (int64_t us = 0; holder_equals(&recipient->granules[transfer.granule].source, &donor);
+         us += FLEET_MS) {
         assert_true(us < 2 * f->options.lease_us);
         fleet_run(f, FLEET_MS);
     }
     assert_true(f->promotions[PROMOTION_OFFERED] > 0);
-    assert_int_equal(recipient->pull[transfer.granule].boots, 0);
+    assert_int_equal(recipient->granules[transfer.granule].source.boots, 0);
     calm_down(f);
     fleet_free(&f);
 }
@@ -486,9 +488,9 @@ static void the_donor_learns_of_a_loss_before_the_transfer_ends(void **state)
 
     (void)state;
     recipient->hooks.lost = has_kept_keys;
-    donor->leases->yielded[transfer.granule].data_epoch =
+    donor->granules[transfer.granule].yielded.data_epoch =
         (struct data_epoch){0}; /* so the recipient begins empty */
-    for (int64_t us = 0; donor->given[transfer.granule].boots > 0; us += 50) {
+    for (int64_t us = 0; donor->granules[transfer.granule].recipient.boots > 0; us += 50) {
         assert_true(us < 10 * FLEET_SECOND);
         fleet_run(f, 50);
     }
@@ -522,7 +524,7 @@ static bool donors_items_survive(struct fleet *f, unsigned donor, unsigned recip
     membership_set_weight(cluster_membership(c), 0);
     fleet_run(f, 800 * FLEET_MS);
     for (unsigned g = 0; g < GRANULES_MIN; g++)
-        given += node_id_equals(&c->given[g].id, &f->nodes[recipient].cluster->self);
+        given += node_id_equals(&c->granules[g].recipient.id, &f->nodes[recipient].cluster->self);
     assert_true(given > 0);
     if (flush == FLUSH_WITH_DONOR)
         flush_all_except(f, NOBODY);

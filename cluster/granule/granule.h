@@ -1,0 +1,79 @@
+/* granule.h - all that this node knows about one granule, except its entry in the table of holders */
+#ifndef CORRAL_GRANULE_H
+#define CORRAL_GRANULE_H
+
+#include "cluster/manifest.h"
+#include "cluster/voters/serving_lease.h"
+
+/* A granule that this node has transferred, with the first process that asked for its data epoch. */
+struct yielded {
+    struct holder to;
+    uint64_t process;
+    struct data_epoch data_epoch;
+    uint32_t items;    /* of the serving lease that has ended */
+    bool is_announced; /* all in-sync standbys know of the transfer */
+};
+
+/* The last time that this node had to do without items of a granule; see leases_loss.c. */
+struct granule_loss {
+    uint32_t items;  /* of the serving lease that lacks them */
+    bool is_pending; /* this node has not served since */
+    bool had_holder, is_counted;
+};
+
+/* The basis on which this node claims the granule of a dead node. */
+struct claim {
+    struct holder dead;
+    struct manifest_entry manifest_entry;
+    bool has_replica; /* false: the donor that had transferred the granule to it still has all items */
+    bool is_transfer; /* no node has died; see failover_receive() */
+};
+
+/* A standby gives a failed claim up within this time, and then repeats its withdrawal for as long. */
+enum { WITHDRAWAL_LEASES = 3 };
+
+/* What failover.c and manifest.c know about one granule. Times are 0 while nothing waits. */
+struct failover {
+    struct data_epoch announced; /* the last data epoch that all in-sync standbys have confirmed */
+    struct data_epoch transfer;  /* with which this node has got the granule */
+    struct claim claim;          /* valid while the serving lease has `copied` */
+    int64_t claim_us;
+    struct data_epoch withdrawn; /* of the last claim that this node has given up */
+    int64_t withdraws_us;        /* until when it repeats that withdrawal */
+    struct claim offer;          /* from the donor that had transferred the granule to the dead node */
+    struct holder stale_donor;   /* was absent during a flush, so its offer is refused */
+    /* The data epochs of the last replica and of the last offer that the voters have refused. A node that was
+     * wrongly declared dead may leave a better replica later. */
+    struct data_epoch refused, refused_offer;
+    /* These two identify the replica that this node has offered last. */
+    struct data_epoch offered;
+    uint32_t offered_fence_count;
+    enum promotion promotion;
+    struct holder predecessor; /* the dead node whose replica `promotion` refers to */
+    uint32_t items;            /* of the serving lease to which the promotion belongs */
+    int64_t found_us;          /* since when this node could claim the granule with a replica */
+    int64_t awaits_us;         /* since when it waits for an offer, because its donor is dead */
+    int64_t lost_recipient_us; /* since when it keeps the items for the successor of its dead recipient */
+    int64_t missing_us;        /* since when the holder is dead */
+    int64_t outbid_us;         /* since when some voter has a later data epoch than the one that is served */
+    bool pulls_replica;        /* this node pulls the items from the standby of its donor */
+};
+
+/* A `struct holder` whose `boots` is 0 means "none". */
+struct granule {
+    bool is_claimed; /* the holder has not answered the last claim of this node yet */
+    bool is_served;  /* the table and the next view know that the lease runs */
+    bool from_file;  /* the items come from a file, and no lease has begun yet */
+    struct serving_lease lease;
+    int64_t backoff_us;         /* after a split vote, this node does not ask until then */
+    struct data_epoch released; /* the voters have yet to learn of this release */
+    struct granule_loss loss;
+    struct holder source;    /* still has items that this node has to pull */
+    struct holder recipient; /* still has to pull items from this node */
+    struct holder tell;      /* will get the entry of the granule after the next view is published */
+    struct holder done;      /* will be told that this node has pulled all items */
+    struct yielded yielded;
+    struct failover failover;
+};
+
+#endif
