@@ -48,6 +48,7 @@ struct cluster {
 
     struct holders *table;
     struct granule *granules;
+    uint32_t gives; /* number of granules that have a recipient */
     /* holder_gossip.c */
     struct rumours *news; /* granules with a new entry */
     int64_t news_us, spread_us;

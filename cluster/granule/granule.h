@@ -59,7 +59,8 @@ struct failover {
     bool pulls_replica;        /* this node pulls the items from the standby of its donor */
 };
 
-/* A `struct holder` whose `boots` is 0 means "none". */
+static const struct holder no_holder;
+
 struct granule {
     bool is_claimed; /* the holder has not answered the last claim of this node yet */
     bool is_served;  /* the table and the next view know that the lease runs */
@@ -75,5 +76,13 @@ struct granule {
     struct yielded yielded;
     struct failover failover;
 };
+
+struct cluster;
+
+/* A pull or a give may be ended in any state. */
+void pull_begin(struct granule *, const struct holder *donor);
+void pull_end(struct granule *);
+void give_begin(struct cluster *, unsigned granule, const struct holder *recipient);
+void give_end(struct cluster *, unsigned granule);
 
 #endif

@@ -15,7 +15,6 @@
 #include "server/base/check.h"
 
 enum { ANSWER_US = 5 * 1000 * 1000, RETRY_US = 20 * 1000 };
-static const struct holder nobody;
 
 /* ---- taking granules without a living holder ------------------------------ */
 
@@ -36,8 +35,10 @@ static void take(struct cluster *c, unsigned g, const struct holder *source)
 
     CHECK(holders_merge(c->table, g, &mine));
     c->counters.takeovers++;
-    c->granules[g].source = *source;
-    c->granules[g].recipient = nobody;
+    pull_end(&c->granules[g]);
+    if (source->boots > 0)
+        pull_begin(&c->granules[g], source);
+    give_end(c, g);
     /* If the old holder lives after all, this is the fastest way to inform it. */
     c->granules[g].tell = source->boots > 0 ? *source : was.holder;
     c->to_tell = true;
@@ -62,7 +63,7 @@ bool claims_take(struct cluster *c, const struct view *view)
         if (view->owner[g] != self || cluster_is_self(c, &held->holder) || !is_free(c, held, calm))
             continue;
         loss_give_up_on(c, g, &held->holder);
-        take(c, g, &nobody);
+        take(c, g, &no_holder);
         taken = true;
     }
     return taken;
@@ -88,7 +89,7 @@ bool claims_wants(const struct cluster *c, unsigned g, bool calm)
 void claims_won(struct cluster *c, unsigned g, const struct holder *source)
 {
     if (source != NULL || !cluster_is_self(c, &holders_at(c->table, g)->holder))
-        take(c, g, source != NULL ? source : &nobody);
+        take(c, g, source != NULL ? source : &no_holder);
 }
 
 /* Raises the version by two terms, because the other node may have begun a new term before it noticed that
@@ -128,18 +129,17 @@ void claims_told(struct cluster *c, unsigned g, const struct held *was)
         loss_announce(c, g); /* the other entry has replaced the count */
         return;
     }
-    c->granules[g].source = nobody;
+    pull_end(&c->granules[g]);
     c->granules[g].is_claimed = false;
-    if (c->granules[g].recipient.boots > 0) /* the node that replaces a dead recipient may go on pulling */
-        c->granules[g].recipient =
-            holder_equals(&c->granules[g].recipient, &is->holder) || cluster_is_self(c, &is->source)
-                ? is->holder
-                : nobody;
+    if (c->granules[g].recipient.boots > 0 && cluster_is_self(c, &is->source))
+        c->granules[g].recipient = is->holder; /* the node that replaces a dead recipient goes on pulling */
+    else if (!holder_equals(&c->granules[g].recipient, &is->holder))
+        give_end(c, g);
     if (cluster_is_self(c, &is->holder)) {
         c->counters.gains++;
         if (is->source.boots > 0 && !cluster_is_self(c, &is->source) &&
             (cluster_life(c, &is->source) == HOLDER_LIVES || standbys_exist(c))) {
-            c->granules[g].source = is->source;
+            pull_begin(&c->granules[g], &is->source);
             if (!cluster_is_self(c, &was->holder))
                 leases_given(c, g);
         }
@@ -234,7 +234,7 @@ static void claimed(struct cluster *c, unsigned g, const struct holder *by, bool
         CHECK(holders_merge(c->table, g, &held));
         leases_yield(c, g, by);
         c->counters.yields++;
-        c->granules[g].recipient = *by;
+        give_begin(c, g, by);
         spread_news(c, g);
     }
     c->granules[g].tell = *by;
@@ -319,7 +319,7 @@ void claims_message(struct cluster *c, const struct message_sender *from, const 
         for (unsigned i = 0; meant && i < m->count; i++) {
             unsigned g = holder_message_granule(m, i);
             if (node_id_equals(&c->granules[g].recipient.id, &from->id))
-                c->granules[g].recipient = nobody;
+                give_end(c, g);
         }
         return;
     case HOLDER_ENTRIES:
@@ -345,11 +345,11 @@ void claims_sources(struct cluster *c, const struct view *view)
         if (!failover_await_offer(c, g) && c->granules[g].source.boots > 0 &&
             cluster_life(c, &c->granules[g].source) != HOLDER_LIVES) {
             loss_give_up_on(c, g, &c->granules[g].source);
-            c->granules[g].source = nobody;
+            pull_end(&c->granules[g]);
         }
         if (!failover_await_successor(c, g) && c->granules[g].recipient.boots > 0 &&
             cluster_life(c, &c->granules[g].recipient) != HOLDER_LIVES)
-            c->granules[g].recipient = nobody;
+            give_end(c, g);
         failover_follow(c, g);
         /* Items are pulled only after this node may serve the granule. Before that, they may turn out to be
          * invalid. A pull that has begun may outlast a lapse. */
@@ -364,18 +364,14 @@ void cluster_pulled(struct cluster *c, uint16_t granule)
         return;
     if (may_end_transfer(c, granule))
         c->granules[granule].done = c->granules[granule].source;
-    c->granules[granule].source = nobody;
+    pull_end(&c->granules[granule]);
     c->to_tell = true;
     cluster_publish_soon(c);
 }
 
 uint32_t cluster_pulled_from(const struct cluster *c)
 {
-    uint32_t count = 0;
-
-    for (unsigned g = 0; g < granules_of(c); g++)
-        count += c->granules[g].recipient.boots > 0;
-    return count;
+    return c->gives;
 }
 
 bool claims_are_open(const struct cluster *c)
@@ -438,7 +434,7 @@ static void send_tellings(struct cluster *c)
                 continue;
             if (held->version > 0 && !holder_write_entry(&w, i, held))
                 break;
-            c->granules[i].tell = nobody;
+            c->granules[i].tell = no_holder;
         }
         c->counters.entries_told += w.count;
         if (w.count > 0)
@@ -577,7 +573,7 @@ void claims_tell(struct cluster *c)
     send_tellings(c);
     send_lists(c, HOLDER_PULLED);
     for (unsigned g = 0; g < granules_of(c); g++)
-        c->granules[g].done = nobody;
+        c->granules[g].done = no_holder;
 }
 
 int64_t claims_next_us(const struct cluster *c)

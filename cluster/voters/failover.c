@@ -23,8 +23,6 @@ enum { DATA_EPOCH_WAITS_US = 8 * 1000 * 1000 };
  * the outdated one sees a higher number than its own, and withdraws (leases_wait.c). */
 enum { NUMBERS_PER_FENCE = 64 };
 
-static const struct holder nobody;
-
 static bool have_passed(const struct cluster *c, int64_t since_us, int quarters)
 {
     return cluster_now(c) - since_us >= c->options.lease_us / 4 * quarters;
@@ -237,7 +235,7 @@ void failover_won(struct cluster *c, unsigned g)
         c->granules[g].lease.items = c->granules[g].yielded.items;
     loss_give_up_on(c, g, &source);
     if (cluster_is_self(c, &source) || cluster_life(c, &source) != HOLDER_LIVES)
-        source = nobody;
+        source = no_holder;
     claims_won(c, g, &source);
     if (failover->claim.has_replica) {
         c->leases->succeeded = failover->claim.dead;
@@ -245,8 +243,6 @@ void failover_won(struct cluster *c, unsigned g)
     }
     failover->transfer =
         failover->claim.is_transfer ? failover->claim.manifest_entry.data_epoch : (struct data_epoch){0};
-    failover->awaits_us = 0;
-    failover->pulls_replica = false;
     /* After an offer, this node may still have a stale replica of the dead node. */
     set_promotion(c, g, &failover->claim.dead,
                   failover->claim.has_replica ? PROMOTION_SERVED : PROMOTION_NONE);
@@ -267,7 +263,7 @@ void cluster_brought(struct cluster *c, uint16_t granule)
 {
     if (!failover_bring(c, granule))
         return;
-    set_promotion(c, granule, &nobody, PROMOTION_NONE);
+    set_promotion(c, granule, &no_holder, PROMOTION_NONE);
     cluster_publish_soon(c);
 }
 
@@ -290,7 +286,6 @@ bool failover_await_offer(struct cluster *c, unsigned g)
     if (!standbys_exist(c))
         return false;
     failover = &c->granules[g].failover;
-    failover->pulls_replica = failover->pulls_replica && c->granules[g].source.boots > 0;
     return waits(c, &failover->awaits_us, is_dead(c, &c->granules[g].source) && !failover->pulls_replica,
                  OTHERS_WAIT, wait_for_return_us(c, &c->granules[g].source));
 }
@@ -310,7 +305,7 @@ void failover_follow(struct cluster *c, unsigned g)
     if (failover != NULL && (failover->promotion == PROMOTION_OFFERED
                                  ? c->granules[g].recipient.boots == 0
                                  : failover_bring(c, g) && failover->items != c->granules[g].lease.items))
-        set_promotion(c, g, &nobody, PROMOTION_NONE);
+        set_promotion(c, g, &no_holder, PROMOTION_NONE);
 }
 
 /* ---- offers ------------------------------------------------------------- */
@@ -348,7 +343,7 @@ static void hear(struct cluster *c, const struct holder *from, const struct gran
                                          .manifest_entry = {.data_epoch = item->data_epoch, .source = *from}};
     } else if (accepts_replica(c, item)) {
         failover->pulls_replica = !cluster_is_self(c, from);
-        c->granules[g].source = failover->pulls_replica ? *from : nobody;
+        c->granules[g].source = failover->pulls_replica ? *from : no_holder;
         if (!failover->pulls_replica)
             set_promotion(c, g, &dead, PROMOTION_PULLED);
     }
@@ -382,7 +377,7 @@ static bool stands_in(struct cluster *c, unsigned g, const struct manifest_entry
         return false;
     failover->offered = entry->data_epoch;
     failover->offered_fence_count = entry->fence_count;
-    c->granules[g].recipient = held->holder;
+    give_begin(c, g, &held->holder);
     c->granules[g].yielded = (struct yielded){0};
     set_promotion(c, g, &held->source, PROMOTION_OFFERED);
     claims_seen(c);
@@ -467,7 +462,7 @@ bool failover_round(struct cluster *c)
 
         if (holder_equals(&failover->stale_donor,
                           &holders_at(c->table, g)->holder)) /* it has new items now */
-            failover->stale_donor = nobody;
+            failover->stale_donor = no_holder;
         c->leases->awaited += note_absence(c, g);
         failover_follow(c, g);
         to[g] = offer_for(c, g, &items[g]);

@@ -13,7 +13,7 @@ void leases_yield(struct cluster *c, unsigned g, const struct holder *to)
     c->granules[g].yielded =
         (struct yielded){.to = *to, .items = c->granules[g].lease.items, .is_announced = !standbys_exist(c)};
     c->granules[g].yielded.data_epoch = serving_lease_give(&c->granules[g].lease);
-    c->granules[g].is_served = false;
+    c->granules[g].is_served = c->granules[g].from_file = false;
 }
 
 void leases_given(struct cluster *c, unsigned g)
@@ -34,20 +34,19 @@ void leases_given(struct cluster *c, unsigned g)
  * was the donor. */
 const struct holder *leases_donor(const struct cluster *c, unsigned g)
 {
-    static const struct holder nobody;
     const struct held *held = holders_at(c->table, g);
     struct holder self;
     struct vitals vitals;
 
     if (c->granules[g].lease.data_epoch.number > 0)
-        return &nobody;
+        return &no_holder;
     if (c->leases->bound || c->granules[g].source.boots > 0)
         return &c->granules[g].source;
     self = cluster_self(c);
     if (!holder_equals(&held->holder, &self) || holder_equals(&held->source, &self) ||
         cluster_life(c, &held->source) != HOLDER_LIVES ||
         membership_find(c->members, &held->source.id, &vitals) == NULL || vitals.voters == 0)
-        return &nobody;
+        return &no_holder;
     return &held->source;
 }
 

@@ -432,7 +432,8 @@ static void an_offer_lasts_until_the_recipient_knows_of_the_death(void **state)
 
         until_recipient_serves(f, transfer);
         f->nodes[transfer.recipient].pulls_until[transfer.granule] += 10 * FLEET_SECOND;
-        f->nodes[standby_node].cluster->granules[transfer.granule].recipient = cluster_self(recipient);
+        give_begin(f->nodes[standby_node].cluster, transfer.granule,
+                   &holders_at(recipient->table, transfer.granule)->holder);
         holder_write_list(&w, room, sizeof room, HOLDER_GIVEN, GRANULES_MIN, cluster_self(recipient).boots);
         assert_true(holder_write_granule(&w, transfer.granule));
         assert_true(holder_message_read(holder_write_end(&w, 0), GRANULES_MIN, &question));
