@@ -577,9 +577,10 @@ lab: $(BIN)/corral-sim ## compare eviction policies on synthetic workloads, or o
 
 # ---- documents ----
 
-docs: $(BIN)/corral ## write docs/OPTIONS.md, COUNTERS.md and TOOL.md from the source code, and the charts from the tables in bench/
+docs: $(BIN)/corral ## write docs/OPTIONS.md, COUNTERS.md, TOOL.md and the states in REPLICATION.md from the source code, and the charts from the tables in bench/
 	@docs/reference.sh options >docs/OPTIONS.md && docs/reference.sh counters >docs/COUNTERS.md
 	@$(BIN)/corral help --markdown >docs/TOOL.md
+	@cluster/granule/write_docs
 	@bench/charts/draw.py
 
 # ---- lint -------------------------------------------------------------

@@ -2,8 +2,45 @@
 
 #include "server/base/check.h"
 
+static const unsigned pull_next[] = {
+#define PULL SUCCESSORS
+#include "cluster/granule/states.def"
+};
+static const unsigned give_next[] = {
+#define GIVE SUCCESSORS
+#include "cluster/granule/states.def"
+};
+
+static enum pull_state pull_state(const struct granule *granule)
+{
+    return granule->source.boots == 0         ? PULL_NONE
+           : granule->failover.pulls_replica  ? PULL_FROM_STANDBY
+           : granule->failover.awaits_us != 0 ? PULL_AWAITS_OFFER
+                                              : PULL_FROM_DONOR;
+}
+
+static enum give_state give_state(const struct granule *granule)
+{
+    return granule->recipient.boots == 0              ? GIVE_NONE
+           : granule->failover.lost_recipient_us != 0 ? GIVE_AWAITS_SUCCESSOR
+           : granule->yielded.to.boots == 0 && granule->failover.promotion == PROMOTION_OFFERED
+               ? GIVE_FROM_REPLICA
+               : GIVE_TO_RECIPIENT;
+}
+
+void pull_enter(struct granule *granule, enum pull_state next)
+{
+    CHECK(pull_next[pull_state(granule)] & TO(next));
+}
+
+void give_enter(struct granule *granule, enum give_state next)
+{
+    CHECK(give_next[give_state(granule)] & TO(next));
+}
+
 void pull_end(struct granule *granule)
 {
+    pull_enter(granule, PULL_NONE);
     granule->failover.awaits_us = 0;
     granule->failover.pulls_replica = false;
     granule->source = no_holder;
@@ -11,19 +48,22 @@ void pull_end(struct granule *granule)
 
 void pull_begin(struct granule *granule, const struct holder *donor)
 {
+    pull_enter(granule, PULL_FROM_DONOR);
     granule->source = *donor;
 }
 
 void give_end(struct cluster *c, unsigned g)
 {
     c->gives -= c->granules[g].recipient.boots > 0;
+    give_enter(&c->granules[g], GIVE_NONE);
     c->granules[g].failover.lost_recipient_us = 0;
     c->granules[g].recipient = no_holder;
 }
 
-void give_begin(struct cluster *c, unsigned g, const struct holder *recipient)
+void give_begin(struct cluster *c, unsigned g, enum give_state state, const struct holder *recipient)
 {
     give_end(c, g);
+    give_enter(&c->granules[g], state);
     c->granules[g].recipient = *recipient;
     c->gives++;
 }

@@ -79,10 +79,13 @@ struct granule {
 
 struct cluster;
 
+/* These two check the transition against states.def. */
+void pull_enter(struct granule *, enum pull_state);
+void give_enter(struct granule *, enum give_state);
 /* A pull or a give may be ended in any state. */
 void pull_begin(struct granule *, const struct holder *donor);
 void pull_end(struct granule *);
-void give_begin(struct cluster *, unsigned granule, const struct holder *recipient);
+void give_begin(struct cluster *, unsigned granule, enum give_state state, const struct holder *recipient);
 void give_end(struct cluster *, unsigned granule);
 
 #endif

@@ -234,7 +234,7 @@ static void claimed(struct cluster *c, unsigned g, const struct holder *by, bool
         CHECK(holders_merge(c->table, g, &held));
         leases_yield(c, g, by);
         c->counters.yields++;
-        give_begin(c, g, by);
+        give_begin(c, g, GIVE_TO_RECIPIENT, by);
         spread_news(c, g);
     }
     c->granules[g].tell = *by;

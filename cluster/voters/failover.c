@@ -377,7 +377,7 @@ static bool stands_in(struct cluster *c, unsigned g, const struct manifest_entry
         return false;
     failover->offered = entry->data_epoch;
     failover->offered_fence_count = entry->fence_count;
-    give_begin(c, g, &held->holder);
+    give_begin(c, g, GIVE_FROM_REPLICA, &held->holder);
     c->granules[g].yielded = (struct yielded){0};
     set_promotion(c, g, &held->source, PROMOTION_OFFERED);
     claims_seen(c);

@@ -11,6 +11,26 @@ int64_t serving_lease_span(int64_t lease_us)
     return lease_us - 2 * (lease_us / VOTER_DRIFT);
 }
 
+static const unsigned lease_next[] = {
+#define LEASE SUCCESSORS
+#include "cluster/granule/states.def"
+};
+
+static enum lease_state state_of(const struct serving_lease *lease)
+{
+    if (lease->copied.number > 0)
+        return lease->serving ? LEASE_TAKEN_OVER : LEASE_ASKS_WITH_REPLICA;
+    return lease->serving                 ? LEASE_SERVING
+           : lease->keeps                 ? LEASE_ASKS_WITH_ITEMS
+           : lease->data_epoch.number > 0 ? LEASE_ASKS_EMPTY
+                                          : LEASE_IDLE;
+}
+
+void serving_lease_enter(struct serving_lease *lease, enum lease_state next)
+{
+    CHECK(lease_next[state_of(lease)] & TO(next));
+}
+
 /* ---- counting --------------------------------------------------------- */
 
 static int64_t until(const struct serving_lease_terms *terms, const struct serving_lease_word *word)
@@ -205,6 +225,7 @@ struct data_epoch serving_lease_release(struct serving_lease *lease)
 void serving_lease_end(struct serving_lease *lease)
 {
     CHECK(lease->serving);
+    serving_lease_enter(lease, lease->copied.number > 0 ? LEASE_ASKS_WITH_REPLICA : LEASE_ASKS_WITH_ITEMS);
     lease->serving = false;
     forget_answers(lease);
 }
@@ -236,6 +257,7 @@ static bool may_begin(const struct serving_lease_terms *terms, struct serving_le
 {
     if (lease->serving || !(lease->keeps ? is_confirmed(terms, lease, now) : is_granted(terms, lease, now)))
         return false;
+    serving_lease_enter(lease, lease->copied.number > 0 ? LEASE_TAKEN_OVER : LEASE_SERVING);
     lease->serving = lease->keeps = true;
     rise(&lease->had, &lease->data_epoch);
     lease->count++;

@@ -29,6 +29,7 @@
 #ifndef CORRAL_SERVING_LEASE_H
 #define CORRAL_SERVING_LEASE_H
 
+#include "cluster/granule/states.h"
 #include "cluster/voters/voter_record.h"
 
 /* Values that are the same for all granules. */
@@ -75,6 +76,8 @@ struct serving_lease {
     struct serving_lease_word words[VOTERS_MAX];
 };
 
+/* Checks the transition against states.def. */
+void serving_lease_enter(struct serving_lease *, enum lease_state);
 /* Asks the voters for a granule of which this node has no items. Must not be called during a lease. */
 void serving_lease_begin(const struct serving_lease_terms *, struct serving_lease *);
 /* Asks the voters for a granule of which this node has a replica. `copied` is the data epoch of that replica.

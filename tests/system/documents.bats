@@ -61,6 +61,10 @@ missing()
     [ "$(wc -l <"$BATS_TEST_TMPDIR/page")" -gt 100 ]
 }
 
+@test "the states in REPLICATION.md are up to date" {
+    cluster/granule/write_docs --check
+}
+
 @test "TOOL.md is up to date" {
     "$CORRAL_BIN/corral" help --markdown | diff docs/TOOL.md -
 }

@@ -432,7 +432,7 @@ static void an_offer_lasts_until_the_recipient_knows_of_the_death(void **state)
 
         until_recipient_serves(f, transfer);
         f->nodes[transfer.recipient].pulls_until[transfer.granule] += 10 * FLEET_SECOND;
-        give_begin(f->nodes[standby_node].cluster, transfer.granule,
+        give_begin(f->nodes[standby_node].cluster, transfer.granule, GIVE_FROM_REPLICA,
                    &holders_at(recipient->table, transfer.granule)->holder);
         holder_write_list(&w, room, sizeof room, HOLDER_GIVEN, GRANULES_MIN, cluster_self(recipient).boots);
         assert_true(holder_write_granule(&w, transfer.granule));
