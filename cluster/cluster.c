@@ -720,7 +720,7 @@ void cluster_check(const struct cluster *c)
     CHECK(membership_find(c->members, &c->self, NULL)->weight == 0 || c->learned);
     for (unsigned g = 0; g < c->options.rules.granules; g++) {
         const struct held *held = holders_at(c->table, g);
-        CHECK(c->granules[g].source.boots == 0 || holder_equals(&held->holder, &self));
+        CHECK(c->granules[g].pull == PULL_NONE || holder_equals(&held->holder, &self));
         CHECK(c->granules[g].recipient.boots == 0 || holder_equals(&held->holder, &c->granules[g].recipient));
         /* The published view may be outdated, but only while `dirty` is set. */
         CHECK(c->dirty || c->state.self == NOBODY ||

@@ -202,7 +202,7 @@ bool failover_keep_source(const struct cluster *, unsigned granule);
 /* Returns true if this node still has to move items of the granule out of a replica. */
 bool failover_bring(const struct cluster *, unsigned granule);
 /* These two return true if `pull` or `given` must stay for now, although that node is dead. */
-bool failover_await_offer(struct cluster *, unsigned granule);
+void failover_follow_source(struct cluster *, unsigned granule);
 bool failover_await_successor(struct cluster *, unsigned granule);
 /* Stops using a replica for this granule if its items are not needed any more. */
 void failover_follow(struct cluster *, unsigned granule);

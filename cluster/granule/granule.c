@@ -11,14 +11,6 @@ static const unsigned give_next[] = {
 #include "cluster/granule/states.def"
 };
 
-static enum pull_state pull_state(const struct granule *granule)
-{
-    return granule->source.boots == 0         ? PULL_NONE
-           : granule->failover.pulls_replica  ? PULL_FROM_STANDBY
-           : granule->failover.awaits_us != 0 ? PULL_AWAITS_OFFER
-                                              : PULL_FROM_DONOR;
-}
-
 static enum give_state give_state(const struct granule *granule)
 {
     return granule->recipient.boots == 0              ? GIVE_NONE
@@ -30,7 +22,8 @@ static enum give_state give_state(const struct granule *granule)
 
 void pull_enter(struct granule *granule, enum pull_state next)
 {
-    CHECK(pull_next[pull_state(granule)] & TO(next));
+    CHECK(pull_next[granule->pull] & TO(next));
+    granule->pull = next;
 }
 
 void give_enter(struct granule *granule, enum give_state next)
@@ -41,8 +34,6 @@ void give_enter(struct granule *granule, enum give_state next)
 void pull_end(struct granule *granule)
 {
     pull_enter(granule, PULL_NONE);
-    granule->failover.awaits_us = 0;
-    granule->failover.pulls_replica = false;
     granule->source = no_holder;
 }
 

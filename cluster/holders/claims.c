@@ -184,7 +184,7 @@ static bool may_yield(const struct cluster *c, unsigned g, uint16_t to)
 {
     const struct held *held = holders_at(c->table, g);
 
-    return c->state.view->owner[g] == to && c->granules[g].source.boots == 0 && !failover_bring(c, g) &&
+    return c->state.view->owner[g] == to && c->granules[g].pull == PULL_NONE && !failover_bring(c, g) &&
            !fence_is_deferred(c) && held->version < HOLDERS_VERSION_MAX && leases_may_yield(c, g) &&
            leases_agree(c, &c->state.view->members[to].id);
 }
@@ -288,7 +288,7 @@ static void answer_given(struct cluster *c, const struct message_sender *from, c
     for (unsigned i = 0; i < m->count; i++) {
         unsigned g = holder_message_granule(m, i);
         if (cluster_is_self(c, &holders_at(c->table, g)->holder) && may_end_transfer(c, g) &&
-            (c->granules[g].source.boots == 0 ||
+            (c->granules[g].pull == PULL_NONE ||
              (!node_id_equals(&c->granules[g].source.id, &from->id) && !standbys_exist(c))))
             holder_write_granule(&w, g);
     }
@@ -332,7 +332,7 @@ void claims_message(struct cluster *c, const struct message_sender *from, const 
 
 static uint16_t source_of(const struct cluster *c, const struct view *view, unsigned g)
 {
-    if (c->granules[g].source.boots == 0)
+    if (c->granules[g].pull == PULL_NONE)
         return failover_bring(c, g) ? view_find(view, &c->self) : NOBODY;
     return cluster_life(c, &c->granules[g].source) == HOLDER_LIVES
                ? view_find(view, &c->granules[g].source.id)
@@ -342,11 +342,7 @@ static uint16_t source_of(const struct cluster *c, const struct view *view, unsi
 void claims_sources(struct cluster *c, const struct view *view)
 {
     for (unsigned g = 0; g < granules_of(c); g++) {
-        if (!failover_await_offer(c, g) && c->granules[g].source.boots > 0 &&
-            cluster_life(c, &c->granules[g].source) != HOLDER_LIVES) {
-            loss_give_up_on(c, g, &c->granules[g].source);
-            pull_end(&c->granules[g]);
-        }
+        failover_follow_source(c, g);
         if (!failover_await_successor(c, g) && c->granules[g].recipient.boots > 0 &&
             cluster_life(c, &c->granules[g].recipient) != HOLDER_LIVES)
             give_end(c, g);
@@ -360,7 +356,7 @@ void claims_sources(struct cluster *c, const struct view *view)
 void cluster_pulled(struct cluster *c, uint16_t granule)
 {
     CHECK(granule < granules_of(c));
-    if (c->granules[granule].source.boots == 0)
+    if (c->granules[granule].pull == PULL_NONE)
         return;
     if (may_end_transfer(c, granule))
         c->granules[granule].done = c->granules[granule].source;
@@ -378,7 +374,7 @@ bool claims_are_open(const struct cluster *c)
 {
     unsigned g = 0;
 
-    while (g < granules_of(c) && c->granules[g].source.boots == 0 && !failover_will_claim(c, g))
+    while (g < granules_of(c) && c->granules[g].pull == PULL_NONE && !failover_will_claim(c, g))
         g++;
     return g < granules_of(c) || cluster_pulled_from(c) > 0 || awaits_answer(c);
 }

@@ -23,6 +23,16 @@ enum { DATA_EPOCH_WAITS_US = 8 * 1000 * 1000 };
  * the outdated one sees a higher number than its own, and withdraws (leases_wait.c). */
 enum { NUMBERS_PER_FENCE = 64 };
 
+static int64_t after(const struct cluster *c, int64_t since_us, int quarters)
+{
+    return since_us + c->options.lease_us / 4 * quarters;
+}
+
+static int64_t offer_deadline_us(const struct cluster *c, const struct granule *granule)
+{
+    return after(c, granule->donor_died_us, OTHERS_WAIT) + wait_for_return_us(c, &granule->source);
+}
+
 static bool have_passed(const struct cluster *c, int64_t since_us, int quarters)
 {
     return cluster_now(c) - since_us >= c->options.lease_us / 4 * quarters;
@@ -139,7 +149,7 @@ bool failover_decide(struct cluster *c, unsigned g)
             begin(c, g, &claim);
         return true;
     }
-    if (c->granules[g].failover.awaits_us != 0)
+    if (c->granules[g].pull == PULL_AWAITS_OFFER)
         return true;
     if (leases_donor(c, g)->boots > 0)
         return cluster_now(c) - since_us <
@@ -173,7 +183,7 @@ bool failover_receive(struct cluster *c, unsigned g, const struct data_epoch *tr
             c->granules[g].failover.transfer = *transfer;
         return true;
     }
-    if (!standbys_exist(c) || lease->serving || c->granules[g].source.boots == 0 ||
+    if (!standbys_exist(c) || lease->serving || c->granules[g].pull == PULL_NONE ||
         data_epoch_compare(transfer, &c->granules[g].failover.refused_offer) == 0)
         return false;
     begin(c, g,
@@ -279,15 +289,27 @@ static bool waits(const struct cluster *c, int64_t *since_us, bool holds, int qu
     return *since_us != 0;
 }
 
-bool failover_await_offer(struct cluster *c, unsigned g)
+void failover_follow_source(struct cluster *c, unsigned g)
 {
-    struct failover *failover;
+    struct granule *granule = &c->granules[g];
+    bool may_wait;
 
-    if (!standbys_exist(c))
-        return false;
-    failover = &c->granules[g].failover;
-    return waits(c, &failover->awaits_us, is_dead(c, &c->granules[g].source) && !failover->pulls_replica,
-                 OTHERS_WAIT, wait_for_return_us(c, &c->granules[g].source));
+    if (granule->pull == PULL_NONE)
+        return;
+    if (cluster_life(c, &granule->source) == HOLDER_LIVES) {
+        if (granule->pull == PULL_AWAITS_OFFER)
+            pull_enter(granule, PULL_FROM_DONOR);
+        return;
+    }
+    may_wait = standbys_exist(c) && is_dead(c, &granule->source) && granule->pull != PULL_FROM_STANDBY;
+    if (may_wait && granule->pull == PULL_FROM_DONOR) {
+        pull_enter(granule, PULL_AWAITS_OFFER);
+        granule->donor_died_us = cluster_now(c);
+    }
+    if (!may_wait || cluster_now(c) >= offer_deadline_us(c, granule)) {
+        loss_give_up_on(c, g, &granule->source);
+        pull_end(granule);
+    }
 }
 
 bool failover_await_successor(struct cluster *c, unsigned g)
@@ -318,13 +340,12 @@ static bool accepts_replica(struct cluster *c, const struct grant_item *item)
     struct failover *failover = &c->granules[g].failover;
     struct serving_lease *lease = &c->granules[g].lease;
 
-    if (failover->awaits_us == 0 || !is_dead(c, &c->granules[g].source) ||
+    if (c->granules[g].pull != PULL_AWAITS_OFFER || !is_dead(c, &c->granules[g].source) ||
         item->mark < c->hooks.fence_count(c->hooks.owner, &c->granules[g].source))
         return false;
     if (lease->data_epoch.number == 0 ? !serving_lease_receive(lease, &item->data_epoch)
                                       : data_epoch_compare(&failover->transfer, &item->data_epoch) != 0)
         return false;
-    failover->awaits_us = 0;
     cluster_changed(c, CLUSTER_CLAIMED, NULL);
     leases_soon(c);
     return true;
@@ -342,10 +363,13 @@ static void hear(struct cluster *c, const struct holder *from, const struct gran
         failover->offer = (struct claim){.dead = holders_at(c->table, g)->holder,
                                          .manifest_entry = {.data_epoch = item->data_epoch, .source = *from}};
     } else if (accepts_replica(c, item)) {
-        failover->pulls_replica = !cluster_is_self(c, from);
-        c->granules[g].source = failover->pulls_replica ? *from : no_holder;
-        if (!failover->pulls_replica)
+        if (cluster_is_self(c, from)) {
+            pull_end(&c->granules[g]);
             set_promotion(c, g, &dead, PROMOTION_PULLED);
+        } else {
+            pull_enter(&c->granules[g], PULL_FROM_STANDBY);
+            c->granules[g].source = *from;
+        }
     }
 }
 
@@ -392,7 +416,7 @@ static bool offers_replica(struct cluster *c, unsigned g, struct grant_item *ite
 
     if (cluster_life(c, &held->holder) != HOLDER_LIVES || !has_manifest_entry(c, g, &held->source, &entry) ||
         !holder_equals(&entry.recipient, &held->holder) ||
-        (cluster_is_self(c, &held->holder) ? c->granules[g].failover.awaits_us == 0
+        (cluster_is_self(c, &held->holder) ? c->granules[g].pull != PULL_AWAITS_OFFER
                                            : !stands_in(c, g, &entry)))
         return false;
     *item = (struct grant_item){.granule = g, .data_epoch = entry.data_epoch, .mark = entry.fence_count};
@@ -444,7 +468,8 @@ static bool note_absence(struct cluster *c, unsigned g)
     else if (failover->missing_us == 0 || !c->leases->has_quorum) /* this node may be the absent one */
         failover->missing_us = cluster_now(c);
     return (awaits_holder(c, g) && have_passed(c, failover->missing_us, CLAIM_LASTS)) ||
-           (failover->awaits_us != 0 && have_passed(c, failover->awaits_us, CLAIM_LASTS));
+           (c->granules[g].pull == PULL_AWAITS_OFFER &&
+            have_passed(c, c->granules[g].donor_died_us, CLAIM_LASTS));
 }
 
 bool failover_round(struct cluster *c)
@@ -466,8 +491,8 @@ bool failover_round(struct cluster *c)
         c->leases->awaited += note_absence(c, g);
         failover_follow(c, g);
         to[g] = offer_for(c, g, &items[g]);
-        is_urgent |= to[g] != NULL || failover->awaits_us != 0;
-        if (failover->awaits_us != 0 || failover->lost_recipient_us != 0)
+        is_urgent |= to[g] != NULL || c->granules[g].pull == PULL_AWAITS_OFFER;
+        if (c->granules[g].pull == PULL_AWAITS_OFFER || failover->lost_recipient_us != 0)
             cluster_publish_soon(c); /* claims_sources() ends these waits */
         if (to[g] != NULL && node_id_equals(to[g], &c->self)) {
             hear(c, &self, &items[g]);

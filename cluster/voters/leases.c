@@ -170,7 +170,7 @@ void leases_look(struct cluster *c)
                 claims_won(c, g, NULL);
             lease->copied = (struct data_epoch){0};
         }
-        if (!lease->serving && l->bound && c->granules[g].source.boots > 0 && !standbys_exist(c))
+        if (!lease->serving && l->bound && c->granules[g].pull != PULL_NONE && !standbys_exist(c))
             /* The items that have arrived stay; the others might be older than these when they arrive. */
             cluster_pulled(c, (uint16_t)g);
         cluster_changed(c, lease->serving ? CLUSTER_CLAIMED : CLUSTER_LAPSED, NULL);
@@ -254,7 +254,7 @@ void leases_begin_empty(struct cluster *c, unsigned g)
     CHECK(c->state.self == NOBODY || c->state.view->holder[g] != c->state.self);
     serving_lease_begin(&c->leases->terms, &c->granules[g].lease);
     loss_expect(c, g);
-    if (c->granules[g].source.boots > 0) {
+    if (c->granules[g].pull != PULL_NONE) {
         c->counters.gifts_lost++;
         cluster_pulled(c, (uint16_t)g); /* the items at the previous holder are invalid */
     }
@@ -372,7 +372,7 @@ static void round_of_questions(struct cluster *c, int64_t now)
     for (unsigned g = 0; g < granules_of(c); g++) {
         review(c, g, calm, now);
         urgent = urgent || (c->granules[g].lease.data_epoch.number > 0 && !leases_vouched(c, g)) ||
-                 c->granules[g].source.boots > 0 || leases_donor(c, g)->boots > 0;
+                 c->granules[g].pull != PULL_NONE || leases_donor(c, g)->boots > 0;
         news = news || c->granules[g].released.number > 0;
     }
     leases_fetch(c);

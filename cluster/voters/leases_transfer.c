@@ -40,7 +40,7 @@ const struct holder *leases_donor(const struct cluster *c, unsigned g)
 
     if (c->granules[g].lease.data_epoch.number > 0)
         return &no_holder;
-    if (c->leases->bound || c->granules[g].source.boots > 0)
+    if (c->leases->bound || c->granules[g].pull != PULL_NONE)
         return &c->granules[g].source;
     self = cluster_self(c);
     if (!holder_equals(&held->holder, &self) || holder_equals(&held->source, &self) ||

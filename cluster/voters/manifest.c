@@ -22,13 +22,13 @@ static void fill_manifest_entry(const struct cluster *c, unsigned g, struct mani
 {
     const struct serving_lease *lease = &c->granules[g].lease;
 
-    entry->transfer = c->granules[g].source.boots > 0 ? TRANSFER_RECIPIENT
-                      : is_donor(c, g)                ? TRANSFER_DONOR
-                                                      : TRANSFER_NONE;
+    entry->transfer = c->granules[g].pull != PULL_NONE ? TRANSFER_RECIPIENT
+                      : is_donor(c, g)                 ? TRANSFER_DONOR
+                                                       : TRANSFER_NONE;
     if (lease->keeps && lease->copied.number == 0) {
         entry->data_epoch = lease->data_epoch;
         entry->items = lease->items;
-        if (c->granules[g].source.boots > 0 && !c->granules[g].failover.pulls_replica)
+        if (c->granules[g].pull != PULL_FROM_STANDBY)
             entry->source = c->granules[g].source;
     } else if (is_donor(c, g)) {
         entry->data_epoch = data_epoch_before_transfer(&c->granules[g].yielded.data_epoch);
@@ -85,9 +85,9 @@ bool cluster_is_recovering(const struct cluster *c)
     for (unsigned g = 0, count = granules_in_manifest(c); g < count; g++) {
         const struct failover *failover = &c->granules[g].failover;
 
-        if (failover->promotion != PROMOTION_NONE || failover->awaits_us != 0 ||
+        if (failover->promotion != PROMOTION_NONE || c->granules[g].pull == PULL_AWAITS_OFFER ||
             failover->lost_recipient_us != 0 || is_untold(c, g) || c->granules[g].lease.copied.number > 0 ||
-            (c->granules[g].source.boots > 0 && failover->pulls_replica) ||
+            c->granules[g].pull == PULL_FROM_STANDBY ||
             (c->granules[g].recipient.boots > 0 &&
              !holder_equals(&c->granules[g].recipient, &c->granules[g].yielded.to)))
             return true;
