@@ -721,7 +721,7 @@ void cluster_check(const struct cluster *c)
     for (unsigned g = 0; g < c->options.rules.granules; g++) {
         const struct held *held = holders_at(c->table, g);
         CHECK(c->granules[g].pull == PULL_NONE || holder_equals(&held->holder, &self));
-        CHECK(c->granules[g].recipient.boots == 0 || holder_equals(&held->holder, &c->granules[g].recipient));
+        CHECK(c->granules[g].give == GIVE_NONE || holder_equals(&held->holder, &c->granules[g].recipient));
         /* The published view may be outdated, but only while `dirty` is set. */
         CHECK(c->dirty || c->state.self == NOBODY ||
               (holder_equals(&held->holder, &self) && leases_allow(c, g)) ==

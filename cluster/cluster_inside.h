@@ -139,7 +139,7 @@ bool claims_are_open(const struct cluster *);
 /* The holder has said that it keeps the granule. */
 void claims_refused(struct cluster *, unsigned granule);
 void claims_message(struct cluster *, const struct message_sender *, const struct holder_message *);
-/* Forgets nodes that have ended in `pull` and `given`, and fills `next_source`. */
+/* Calls failover_follow() for each granule, and fills `next_source`. */
 void claims_sources(struct cluster *, const struct view *);
 /* Called after each new view. */
 void claims_seen(struct cluster *);
@@ -193,7 +193,7 @@ bool leases_need_us(struct cluster *);
 bool standbys_exist(const struct cluster *);
 /* Returns true if no transfer may begin; see cluster_set_replication(). */
 bool fence_is_deferred(const struct cluster *);
-/* The next seven are in failover.c. This one returns true if this node is claiming the granule with the items
+/* The next five are in failover.c. This one returns true if this node is claiming the granule with the items
  * of a dead node, or is about to. */
 bool failover_will_claim(const struct cluster *, unsigned granule);
 /* Returns true if a pull outlasts the lapse of its lease. The workers then remember which keys have arrived
@@ -201,10 +201,7 @@ bool failover_will_claim(const struct cluster *, unsigned granule);
 bool failover_keep_source(const struct cluster *, unsigned granule);
 /* Returns true if this node still has to move items of the granule out of a replica. */
 bool failover_bring(const struct cluster *, unsigned granule);
-/* These two return true if `pull` or `given` must stay for now, although that node is dead. */
-void failover_follow_source(struct cluster *, unsigned granule);
-bool failover_await_successor(struct cluster *, unsigned granule);
-/* Stops using a replica for this granule if its items are not needed any more. */
+/* Advances the pull, the give and the promotion if the other node has died or returned, or time is up. */
 void failover_follow(struct cluster *, unsigned granule);
 /* Returns true if this node has a replica with which it can claim the granule. */
 bool leases_may_take_over(const struct cluster *, unsigned granule);

@@ -11,15 +11,6 @@ static const unsigned give_next[] = {
 #include "cluster/granule/states.def"
 };
 
-static enum give_state give_state(const struct granule *granule)
-{
-    return granule->recipient.boots == 0              ? GIVE_NONE
-           : granule->failover.lost_recipient_us != 0 ? GIVE_AWAITS_SUCCESSOR
-           : granule->yielded.to.boots == 0 && granule->failover.promotion == PROMOTION_OFFERED
-               ? GIVE_FROM_REPLICA
-               : GIVE_TO_RECIPIENT;
-}
-
 void pull_enter(struct granule *granule, enum pull_state next)
 {
     CHECK(pull_next[granule->pull] & TO(next));
@@ -28,7 +19,8 @@ void pull_enter(struct granule *granule, enum pull_state next)
 
 void give_enter(struct granule *granule, enum give_state next)
 {
-    CHECK(give_next[give_state(granule)] & TO(next));
+    CHECK(give_next[granule->give] & TO(next));
+    granule->give = next;
 }
 
 void pull_end(struct granule *granule)
@@ -45,9 +37,8 @@ void pull_begin(struct granule *granule, const struct holder *donor)
 
 void give_end(struct cluster *c, unsigned g)
 {
-    c->gives -= c->granules[g].recipient.boots > 0;
+    c->gives -= c->granules[g].give != GIVE_NONE;
     give_enter(&c->granules[g], GIVE_NONE);
-    c->granules[g].failover.lost_recipient_us = 0;
     c->granules[g].recipient = no_holder;
 }
 

@@ -52,7 +52,6 @@ struct failover {
     struct holder predecessor; /* the dead node whose replica `promotion` refers to */
     uint32_t items;            /* of the serving lease to which the promotion belongs */
     int64_t found_us;          /* since when this node could claim the granule with a replica */
-    int64_t lost_recipient_us; /* since when it keeps the items for the successor of its dead recipient */
     int64_t missing_us;        /* since when the holder is dead */
     int64_t outbid_us;         /* since when some voter has a later data epoch than the one that is served */
 };
@@ -62,6 +61,7 @@ static const struct holder no_holder;
 /* The states come first, so that a scan of all granules reads little memory. */
 struct granule {
     enum pull_state pull;
+    enum give_state give;
     bool is_claimed; /* the holder has not answered the last claim of this node yet */
     bool is_served;  /* the table and the next view know that the lease runs */
     bool from_file;  /* the items come from a file, and no lease has begun yet */
@@ -69,11 +69,12 @@ struct granule {
     int64_t backoff_us;         /* after a split vote, this node does not ask until then */
     struct data_epoch released; /* the voters have yet to learn of this release */
     struct granule_loss loss;
-    struct holder source;    /* still has items that this node has to pull */
-    int64_t donor_died_us;   /* when PULL_AWAITS_OFFER began */
-    struct holder recipient; /* still has to pull items from this node */
-    struct holder tell;      /* will get the entry of the granule after the next view is published */
-    struct holder done;      /* will be told that this node has pulled all items */
+    struct holder source;      /* still has items that this node has to pull */
+    int64_t donor_died_us;     /* when PULL_AWAITS_OFFER began */
+    struct holder recipient;   /* still has to pull items from this node */
+    int64_t recipient_died_us; /* when GIVE_AWAITS_SUCCESSOR began */
+    struct holder tell;        /* will get the entry of the granule after the next view is published */
+    struct holder done;        /* will be told that this node has pulled all items */
     struct yielded yielded;
     struct failover failover;
 };

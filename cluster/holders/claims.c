@@ -131,7 +131,7 @@ void claims_told(struct cluster *c, unsigned g, const struct held *was)
     }
     pull_end(&c->granules[g]);
     c->granules[g].is_claimed = false;
-    if (c->granules[g].recipient.boots > 0 && cluster_is_self(c, &is->source))
+    if (c->granules[g].give != GIVE_NONE && cluster_is_self(c, &is->source))
         c->granules[g].recipient = is->holder; /* the node that replaces a dead recipient goes on pulling */
     else if (!holder_equals(&c->granules[g].recipient, &is->holder))
         give_end(c, g);
@@ -342,10 +342,6 @@ static uint16_t source_of(const struct cluster *c, const struct view *view, unsi
 void claims_sources(struct cluster *c, const struct view *view)
 {
     for (unsigned g = 0; g < granules_of(c); g++) {
-        failover_follow_source(c, g);
-        if (!failover_await_successor(c, g) && c->granules[g].recipient.boots > 0 &&
-            cluster_life(c, &c->granules[g].recipient) != HOLDER_LIVES)
-            give_end(c, g);
         failover_follow(c, g);
         /* Items are pulled only after this node may serve the granule. Before that, they may turn out to be
          * invalid. A pull that has begun may outlast a lapse. */

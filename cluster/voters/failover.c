@@ -279,23 +279,11 @@ void cluster_brought(struct cluster *c, uint16_t granule)
 
 /* ---- a donor or a recipient has died ------------------------------------ */
 
-/* Returns true if a wait goes on. It begins when `holds` becomes true, and *since_us is 0 before. */
-static bool waits(const struct cluster *c, int64_t *since_us, bool holds, int quarters, int64_t extra_us)
-{
-    if (holds && *since_us == 0)
-        *since_us = cluster_now(c);
-    if (!holds || have_passed(c, *since_us + extra_us, quarters))
-        *since_us = 0;
-    return *since_us != 0;
-}
-
-void failover_follow_source(struct cluster *c, unsigned g)
+static void follow_source(struct cluster *c, unsigned g)
 {
     struct granule *granule = &c->granules[g];
     bool may_wait;
 
-    if (granule->pull == PULL_NONE)
-        return;
     if (cluster_life(c, &granule->source) == HOLDER_LIVES) {
         if (granule->pull == PULL_AWAITS_OFFER)
             pull_enter(granule, PULL_FROM_DONOR);
@@ -312,22 +300,45 @@ void failover_follow_source(struct cluster *c, unsigned g)
     }
 }
 
-bool failover_await_successor(struct cluster *c, unsigned g)
+static void follow_recipient(struct cluster *c, unsigned g)
 {
-    return standbys_exist(c) &&
-           waits(c, &c->granules[g].failover.lost_recipient_us,
-                 is_dead(c, &c->granules[g].recipient) && c->granules[g].yielded.data_epoch.number > 0,
-                 DONOR_WAITS, wait_for_return_us(c, &c->granules[g].recipient));
+    struct granule *granule = &c->granules[g];
+    bool may_wait;
+
+    if (cluster_life(c, &granule->recipient) == HOLDER_LIVES) {
+        if (granule->give == GIVE_AWAITS_SUCCESSOR)
+            give_enter(granule, GIVE_TO_RECIPIENT);
+        return;
+    }
+    may_wait = standbys_exist(c) && is_dead(c, &granule->recipient) && granule->yielded.data_epoch.number > 0;
+    if (may_wait && granule->give == GIVE_TO_RECIPIENT) {
+        give_enter(granule, GIVE_AWAITS_SUCCESSOR);
+        granule->recipient_died_us = cluster_now(c);
+    }
+    if (!may_wait || cluster_now(c) >= after(c, granule->recipient_died_us, DONOR_WAITS) +
+                                           wait_for_return_us(c, &granule->recipient))
+        give_end(c, g);
+}
+
+/* Stops using a replica if its items are not needed any more. */
+static void follow_promotion(struct cluster *c, unsigned g)
+{
+    const struct granule *granule = &c->granules[g];
+
+    if (granule->failover.promotion == PROMOTION_OFFERED
+            ? granule->give == GIVE_NONE
+            : failover_bring(c, g) && granule->failover.items != granule->lease.items)
+        set_promotion(c, g, &no_holder, PROMOTION_NONE);
 }
 
 void failover_follow(struct cluster *c, unsigned g)
 {
-    const struct failover *failover = standbys_exist(c) ? &c->granules[g].failover : NULL;
-
-    if (failover != NULL && (failover->promotion == PROMOTION_OFFERED
-                                 ? c->granules[g].recipient.boots == 0
-                                 : failover_bring(c, g) && failover->items != c->granules[g].lease.items))
-        set_promotion(c, g, &no_holder, PROMOTION_NONE);
+    if (c->granules[g].pull != PULL_NONE)
+        follow_source(c, g);
+    if (c->granules[g].give != GIVE_NONE)
+        follow_recipient(c, g);
+    if (standbys_exist(c))
+        follow_promotion(c, g);
 }
 
 /* ---- offers ------------------------------------------------------------- */
@@ -429,7 +440,7 @@ static const struct node_id *offer_for(struct cluster *c, unsigned g, struct gra
 {
     const struct view *view = c->state.view;
 
-    if (c->granules[g].failover.lost_recipient_us == 0 || view->owner[g] == NOBODY)
+    if (c->granules[g].give != GIVE_AWAITS_SUCCESSOR || view->owner[g] == NOBODY)
         return offers_replica(c, g, item) ? &holders_at(c->table, g)->holder.id : NULL;
     *item = (struct grant_item){.granule = g,
                                 .flags = GRANT_UNUSED,
@@ -489,10 +500,10 @@ bool failover_round(struct cluster *c)
                           &holders_at(c->table, g)->holder)) /* it has new items now */
             failover->stale_donor = no_holder;
         c->leases->awaited += note_absence(c, g);
-        failover_follow(c, g);
+        follow_promotion(c, g);
         to[g] = offer_for(c, g, &items[g]);
         is_urgent |= to[g] != NULL || c->granules[g].pull == PULL_AWAITS_OFFER;
-        if (c->granules[g].pull == PULL_AWAITS_OFFER || failover->lost_recipient_us != 0)
+        if (c->granules[g].pull == PULL_AWAITS_OFFER || c->granules[g].give == GIVE_AWAITS_SUCCESSOR)
             cluster_publish_soon(c); /* claims_sources() ends these waits */
         if (to[g] != NULL && node_id_equals(to[g], &c->self)) {
             hear(c, &self, &items[g]);

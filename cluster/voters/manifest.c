@@ -10,7 +10,7 @@
 /* Returns true if this node has transferred the granule, and the recipient still pulls its items. */
 static bool is_donor(const struct cluster *c, unsigned g)
 {
-    return c->granules[g].recipient.boots > 0 && c->granules[g].yielded.data_epoch.number > 0;
+    return c->granules[g].give != GIVE_NONE && c->granules[g].yielded.data_epoch.number > 0;
 }
 
 static unsigned granules_in_manifest(const struct cluster *c)
@@ -86,9 +86,9 @@ bool cluster_is_recovering(const struct cluster *c)
         const struct failover *failover = &c->granules[g].failover;
 
         if (failover->promotion != PROMOTION_NONE || c->granules[g].pull == PULL_AWAITS_OFFER ||
-            failover->lost_recipient_us != 0 || is_untold(c, g) || c->granules[g].lease.copied.number > 0 ||
-            c->granules[g].pull == PULL_FROM_STANDBY ||
-            (c->granules[g].recipient.boots > 0 &&
+            c->granules[g].give == GIVE_AWAITS_SUCCESSOR || is_untold(c, g) ||
+            c->granules[g].lease.copied.number > 0 || c->granules[g].pull == PULL_FROM_STANDBY ||
+            (c->granules[g].give != GIVE_NONE &&
              !holder_equals(&c->granules[g].recipient, &c->granules[g].yielded.to)))
             return true;
     }
