@@ -179,7 +179,7 @@ bool leases_lost_most(const struct cluster *);
 /* Returns true if this node may serve the granule, provided that it is the holder. */
 bool leases_allow(const struct cluster *, unsigned granule);
 /* Like leases_allow() while leases rule, but reads the clock. After a pause, messages come before timers. */
-bool leases_runs(const struct cluster *, unsigned granule);
+bool leases_allow_now(const struct cluster *, unsigned granule);
 /* Returns true if the granule can be given away now. If not, this will soon be possible, and the other node
  * will repeat its claim. */
 bool leases_may_yield(const struct cluster *, unsigned granule);

@@ -64,7 +64,6 @@ struct granule {
     enum give_state give;
     bool is_claimed; /* the holder has not answered the last claim of this node yet */
     bool is_served;  /* the table and the next view know that the lease runs */
-    bool from_file;  /* the items come from a file, and no lease has begun yet */
     struct serving_lease lease;
     int64_t backoff_us;         /* after a split vote, this node does not ask until then */
     struct data_epoch released; /* the voters have yet to learn of this release */

@@ -124,7 +124,7 @@ void claims_told(struct cluster *c, unsigned g, const struct held *was)
     /* This entry comes from a node that was dead for this side of a partition. Its messages arrive again,
      * but its return is not known yet. With a lease, this node can be certain that no other node serves the
      * granule. */
-    if (cluster_is_self(c, &was->holder) && (leases_rule(c) ? leases_runs(c, g) : wrong)) {
+    if (cluster_is_self(c, &was->holder) && (leases_rule(c) ? leases_allow_now(c, g) : wrong)) {
         insist(c, g);
         loss_announce(c, g); /* the other entry has replaced the count */
         return;

@@ -74,7 +74,7 @@ static bool is_covered(const struct cluster *c)
     if (c->state.view->moving > 0 && !c->leases->first)
         return false;
     for (unsigned g = 0; g < granules_of(c); g++)
-        if (!c->granules[g].lease.serving && c->state.self != NOBODY &&
+        if (!lease_runs(&c->granules[g].lease) && c->state.self != NOBODY &&
             c->state.view->holder[g] == c->state.self)
             return false;
     return !c->dirty && (c->leases->first ? cluster_hears_voters(c) : voters_stay(c));

@@ -99,8 +99,8 @@ bool leases_may_take_over(const struct cluster *c, unsigned g)
 
 bool failover_will_claim(const struct cluster *c, unsigned g)
 {
-    return standbys_exist(c) && (c->granules[g].lease.copied.number > 0 ||
-                                 (!c->granules[g].lease.serving && leases_may_take_over(c, g)));
+    return standbys_exist(c) && (lease_is_takeover(&c->granules[g].lease) ||
+                                 (!lease_runs(&c->granules[g].lease) && leases_may_take_over(c, g)));
 }
 
 /* All threads must know that the old items are invalid, like in leases_begin_empty(). */
@@ -111,7 +111,7 @@ static void begin(struct cluster *c, unsigned g, const struct claim *claim)
     uint64_t rank = claim->manifest_entry.data_epoch.number +
                     (uint64_t)NUMBERS_PER_FENCE * claim->manifest_entry.fence_count;
 
-    CHECK(!lease->serving && claim->manifest_entry.data_epoch.number > 0);
+    CHECK(!lease_runs(lease) && claim->manifest_entry.data_epoch.number > 0);
     if (!cluster_settled(c))
         return;
     if (rank > lease->highest.number)
@@ -178,12 +178,12 @@ bool failover_receive(struct cluster *c, unsigned g, const struct data_epoch *tr
 {
     struct serving_lease *lease = &c->granules[g].lease;
 
-    if (serving_lease_receive(lease, transfer)) {
+    if (serving_lease_receive(lease, LEASE_ASKS_WITH_ITEMS, transfer)) {
         if (c->leases->has_standbys)
             c->granules[g].failover.transfer = *transfer;
         return true;
     }
-    if (!standbys_exist(c) || lease->serving || c->granules[g].pull == PULL_NONE ||
+    if (!standbys_exist(c) || lease_runs(lease) || c->granules[g].pull == PULL_NONE ||
         data_epoch_compare(transfer, &c->granules[g].failover.refused_offer) == 0)
         return false;
     begin(c, g,
@@ -209,9 +209,9 @@ bool failover_give_up(struct cluster *c, unsigned g, enum serving_lease_advice a
     struct failover *failover;
     int64_t since_us;
 
-    if (lease->copied.number == 0)
+    if (!lease_is_takeover(lease))
         return false;
-    CHECK(!lease->serving); /* after a withdrawal, the voters vouch for the former holder again */
+    CHECK(!lease_runs(lease)); /* after a withdrawal, the voters vouch for the former holder again */
     failover = &c->granules[g].failover;
     if (!leases_reach_most(c))
         failover->claim_us = cluster_now(c);
@@ -239,6 +239,7 @@ void failover_won(struct cluster *c, unsigned g)
         cluster_is_self(c, &source) && holder_equals(&c->granules[g].recipient, &failover->claim.dead);
 
     CHECK(data_epoch_compare(&c->granules[g].lease.copied, &failover->claim.manifest_entry.data_epoch) == 0);
+    serving_lease_enter(&c->granules[g].lease, LEASE_SERVING);
     if (was_donor && failover->claim.manifest_entry.lacks_flush)
         loss_expect(c, g);
     else if (was_donor) /* the items that the dead node has not pulled are valid again */
@@ -354,8 +355,8 @@ static bool accepts_replica(struct cluster *c, const struct grant_item *item)
     if (c->granules[g].pull != PULL_AWAITS_OFFER || !is_dead(c, &c->granules[g].source) ||
         item->mark < c->hooks.fence_count(c->hooks.owner, &c->granules[g].source))
         return false;
-    if (lease->data_epoch.number == 0 ? !serving_lease_receive(lease, &item->data_epoch)
-                                      : data_epoch_compare(&failover->transfer, &item->data_epoch) != 0)
+    if (lease->state == LEASE_IDLE ? !serving_lease_receive(lease, LEASE_ASKS_WITH_ITEMS, &item->data_epoch)
+                                   : data_epoch_compare(&failover->transfer, &item->data_epoch) != 0)
         return false;
     cluster_changed(c, CLUSTER_CLAIMED, NULL);
     leases_soon(c);

@@ -133,7 +133,7 @@ void leases_now(struct cluster *c)
  * before. */
 static bool is_yielding(const struct cluster *c, unsigned g)
 {
-    return !c->granules[g].lease.serving && !c->granules[g].is_served && c->state.self != NOBODY &&
+    return !lease_runs(&c->granules[g].lease) && !c->granules[g].is_served && c->state.self != NOBODY &&
            c->state.view->holder[g] == c->state.self;
 }
 
@@ -146,7 +146,7 @@ void leases_look(struct cluster *c)
     for (unsigned g = 0; g < granules_of(c); g++) {
         struct serving_lease *lease = &c->granules[g].lease;
 
-        if (l->bound && !lease->serving && !c->granules[g].is_served && l->until_us[g] == 0)
+        if (l->bound && !lease_runs(lease) && !c->granules[g].is_served && l->until_us[g] == 0)
             continue;
         serving_lease_lapse(&l->terms, lease, now);
         if (!l->bound)
@@ -155,25 +155,21 @@ void leases_look(struct cluster *c)
             l->until_us[g] = serving_lease_until(&l->terms, lease);
         if (l->bound && l->expiry_us != 0 && l->until_us[g] > l->expiry_us)
             l->until_us[g] = l->expiry_us;
-        if (lease->serving && l->until_us[g] < l->end_us)
+        if (lease_runs(lease) && l->until_us[g] < l->end_us)
             l->end_us = l->until_us[g];
-        if (lease->serving == c->granules[g].is_served)
+        if (lease_runs(lease) == c->granules[g].is_served)
             continue;
-        c->granules[g].is_served = lease->serving;
-        c->counters.leases_begun += lease->serving;
-        c->counters.leases_ended += !lease->serving;
-        if (lease->serving) {
-            c->granules[g].from_file = false;
-            if (lease->copied.number > 0)
-                failover_won(c, g);
-            else
-                claims_won(c, g, NULL);
-            lease->copied = (struct data_epoch){0};
-        }
-        if (!lease->serving && l->bound && c->granules[g].pull != PULL_NONE && !standbys_exist(c))
+        c->granules[g].is_served = lease_runs(lease);
+        c->counters.leases_begun += lease_runs(lease);
+        c->counters.leases_ended += !lease_runs(lease);
+        if (lease->state == LEASE_TAKEN_OVER)
+            failover_won(c, g);
+        else if (lease->state == LEASE_SERVING)
+            claims_won(c, g, NULL);
+        if (!lease_runs(lease) && l->bound && c->granules[g].pull != PULL_NONE && !standbys_exist(c))
             /* The items that have arrived stay; the others might be older than these when they arrive. */
             cluster_pulled(c, (uint16_t)g);
-        cluster_changed(c, lease->serving ? CLUSTER_CLAIMED : CLUSTER_LAPSED, NULL);
+        cluster_changed(c, lease_runs(lease) ? CLUSTER_CLAIMED : CLUSTER_LAPSED, NULL);
         /* A voter vouches only from the second question on, and this node has to ask again for leases that
          * have ended. */
         leases_soon(c);
@@ -192,10 +188,10 @@ bool standbys_exist(const struct cluster *c)
 
 bool leases_allow(const struct cluster *c, unsigned granule)
 {
-    return !leases_rule(c) || c->granules[granule].lease.serving;
+    return !leases_rule(c) || lease_runs(&c->granules[granule].lease);
 }
 
-bool leases_runs(const struct cluster *c, unsigned granule)
+bool leases_allow_now(const struct cluster *c, unsigned granule)
 {
     return cluster_now(c) < serving_lease_until(&c->leases->terms, &c->granules[granule].lease);
 }
@@ -266,7 +262,7 @@ bool leases_vouched(const struct cluster *c, unsigned g)
 {
     const struct leases *l = c->leases;
 
-    return c->granules[g].lease.serving &&
+    return lease_runs(&c->granules[g].lease) &&
            serving_lease_is_vouched(&l->terms, &c->granules[g].lease, cluster_now(c));
 }
 
@@ -281,7 +277,7 @@ bool leases_may_yield(const struct cluster *c, unsigned g)
     if (!l->bound)
         return !l->first;
     /* Only this node can prove that a raised data epoch stands for the same items. */
-    if (!c->granules[g].lease.serving)
+    if (!lease_runs(&c->granules[g].lease))
         return c->granules[g].lease.former.number == 0;
     /* If this node and its voter crash during the transfer, the standby needs the other voters. */
     return leases_vouched(c, g) &&
@@ -300,7 +296,7 @@ static bool claim_saved(struct cluster *c, unsigned g, int64_t now)
     struct serving_lease *lease = &c->granules[g].lease;
 
     if (serving_lease_is_hopeless(&l->terms, lease) || now >= leases_held_until_us(c)) {
-        c->granules[g].from_file = false;
+        serving_lease_enter(lease, LEASE_ASKS_WITH_ITEMS);
         return false;
     }
     if (serving_lease_is_outbid(&l->terms, lease, now) && now - lease->since_us >= c->options.lease_us)
@@ -317,21 +313,20 @@ static void review(struct cluster *c, unsigned g, bool calm, int64_t now)
     enum serving_lease_advice advice;
 
     /* The items of this node will be saved, or come from a file and wait until it knows the others. */
-    if ((c->left && l->will_save) || (c->granules[g].from_file && !c->learned))
+    if ((c->left && l->will_save) || (c->granules[g].lease.state == LEASE_ASKS_WITH_FILE && !c->learned))
         return;
-    if (lease->serving && !(c->left && !c->dirty)) {
+    if (lease_runs(lease) && !(c->left && !c->dirty)) {
         if (manifest_must_outbid(c, g, now))
             serving_lease_raise_epoch(&l->terms, lease);
         return;
     }
     /* The voters may already have granted this node's claim as a standby, even if the holder is back. */
-    if (!claims_wants(c, g, calm) && (lease->copied.number == 0 || c->left)) {
+    if (!claims_wants(c, g, calm) && (!lease_is_takeover(lease) || c->left)) {
         c->granules[g].released = lease->data_epoch;
-        c->granules[g].from_file = false;
         serving_lease_drop(lease);
         return;
     }
-    if (lease->data_epoch.number == 0) {
+    if (lease->state == LEASE_IDLE) {
         lease->since_us = lease->since_us > 0 ? lease->since_us : now;
         if (failover_decide(c, g))
             return;
@@ -340,7 +335,8 @@ static void review(struct cluster *c, unsigned g, bool calm, int64_t now)
             leases_begin_empty(c, g);
         return;
     }
-    if ((c->granules[g].from_file && claim_saved(c, g, now)) || wait_for_voters(c, g, now))
+    if ((c->granules[g].lease.state == LEASE_ASKS_WITH_FILE && claim_saved(c, g, now)) ||
+        wait_for_voters(c, g, now))
         return;
     advice =
         now < c->granules[g].backoff_us ? SERVING_LEASE_GO_ON : serving_lease_advice(&l->terms, lease, now);
@@ -371,7 +367,7 @@ static void round_of_questions(struct cluster *c, int64_t now)
     urgent = urgent || l->must_raise_epochs;
     for (unsigned g = 0; g < granules_of(c); g++) {
         review(c, g, calm, now);
-        urgent = urgent || (c->granules[g].lease.data_epoch.number > 0 && !leases_vouched(c, g)) ||
+        urgent = urgent || (c->granules[g].lease.state != LEASE_IDLE && !leases_vouched(c, g)) ||
                  c->granules[g].pull != PULL_NONE || leases_donor(c, g)->boots > 0;
         news = news || c->granules[g].released.number > 0;
     }

@@ -63,11 +63,11 @@ static bool has_turn(const struct cluster *c, unsigned g, enum turn turn)
 {
     const struct serving_lease *lease = &c->granules[g].lease;
 
-    if (!lease->keeps && wait_for_late_holder(c, g))
+    if (!lease_has_items(lease) && wait_for_late_holder(c, g))
         return false;
-    if (turn == TURN_ALL || lease->serving || c->granules[g].from_file)
+    if (turn == TURN_ALL || lease_runs(lease) || c->granules[g].lease.state == LEASE_ASKS_WITH_FILE)
         return true;
-    if (lease->copied.number > 0 &&
+    if (lease_is_takeover(lease) &&
         !c->granules[g].failover.claim.is_transfer) /* also if the holder is back */
         return turn >= TURN_STANDBYS;
     return cluster_life(c, &holders_at(c->table, g)->holder) != HOLDER_DEAD && turn >= TURN_HOLDERS;
@@ -234,7 +234,7 @@ void leases_ask_voter(struct cluster *c, unsigned voter)
     for (unsigned g = 0; g < granules_of(c); g++) {
         struct serving_lease *lease = &c->granules[g].lease;
         struct grant_request q;
-        if (lease->data_epoch.number == 0 || lease->copied.number > 0 || manifest_holds_back(c, g) ||
+        if (lease->state == LEASE_IDLE || lease_is_takeover(lease) || manifest_holds_back(c, g) ||
             !c->learned || renewal.asked_us < c->granules[g].backoff_us ||
             (!all && serving_lease_mark(&l->terms, lease, voter) != 0) || !has_turn(c, g, turn))
             continue;
@@ -245,7 +245,7 @@ void leases_ask_voter(struct cluster *c, unsigned voter)
     put(c, voter, &w, room, GRANT_ASK, NULL);
     for (unsigned g = 0; l->has_standbys && g < granules_of(c); g++) {
         const struct serving_lease *lease = &c->granules[g].lease;
-        if (lease->copied.number > 0 && lease->data_epoch.transfers == 0 && has_turn(c, g, turn))
+        if (lease_is_takeover(lease) && lease->data_epoch.transfers == 0 && has_turn(c, g, turn))
             put(c, voter, &w, room, GRANT_TAKE_OVER,
                 &(struct grant_item){g, 0, lease->copied, lease->data_epoch.number});
     }

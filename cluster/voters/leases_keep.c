@@ -28,8 +28,8 @@ static bool has_valid_items(const struct cluster *c, unsigned g)
 {
     const struct serving_lease *lease = &c->granules[g].lease;
 
-    return lease->keeps && lease->copied.number == 0 && lease->items == c->leases->items[g] &&
-           (!lease->serving || c->state.view->holder[g] == c->state.self);
+    return lease_has_items(lease) && !lease_is_takeover(lease) && lease->items == c->leases->items[g] &&
+           (!lease_runs(lease) || c->state.view->holder[g] == c->state.self);
 }
 
 /* From now on, no view changes what this node serves. So no lease may begin for invalid items: they would be
@@ -89,7 +89,7 @@ struct cluster_kept *cluster_keep(struct cluster *c)
     k->place = place_of(c);
     for (unsigned g = 0; g < k->granules; g++) {
         k->granule[g].voter = voter_keep(&l->voter, g);
-        if (c->granules[g].lease.copied.number == 0)
+        if (!lease_is_takeover(&c->granules[g].lease))
             k->granule[g].items = serving_lease_save(&c->granules[g].lease);
     }
     return k;
@@ -111,9 +111,9 @@ void cluster_recall(struct cluster *c, struct cluster_kept *kept, uint32_t *item
     for (unsigned g = 0; g < granules_of(c); g++) {
         const struct data_epoch *data_epoch = &kept->granule[g].items;
 
-        c->granules[g].from_file =
-            data_epoch->number > 0 && serving_lease_receive(&c->granules[g].lease, data_epoch);
-        items[g] = l->items[g] = c->granules[g].from_file ? c->granules[g].lease.items : 0;
+        if (data_epoch->number > 0 &&
+            serving_lease_receive(&c->granules[g].lease, LEASE_ASKS_WITH_FILE, data_epoch))
+            items[g] = l->items[g] = c->granules[g].lease.items;
     }
 }
 
@@ -179,6 +179,6 @@ bool leases_wait_for_items(struct cluster *c)
 
 bool leases_saved(const struct cluster *c, unsigned g)
 {
-    return leases_kept(c) && c->granules[g].from_file &&
+    return leases_kept(c) && c->granules[g].lease.state == LEASE_ASKS_WITH_FILE &&
            cluster_life(c, &holders_at(c->table, g)->holder) != HOLDER_LIVES;
 }

@@ -354,7 +354,7 @@ static bool is_held_by_peer(const struct cluster *c, unsigned g)
 static bool first_voters_are_in_use(const struct cluster *c)
 {
     for (unsigned g = 0; g < granules_of(c); g++)
-        if (c->granules[g].lease.serving || is_held_by_peer(c, g))
+        if (lease_runs(&c->granules[g].lease) || is_held_by_peer(c, g))
             return true;
     return c->draining && c->counters.yields > 0;
 }

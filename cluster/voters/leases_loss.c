@@ -38,7 +38,7 @@ void loss_confirm(struct cluster *c, unsigned g)
 {
     struct granule_loss *loss = &c->granules[g].loss;
 
-    if (!loss->is_pending || !c->granules[g].lease.serving)
+    if (!loss->is_pending || !lease_runs(&c->granules[g].lease))
         return;
     loss->is_pending = false;
     loss->is_counted = loss->items == c->granules[g].lease.items && is_reported(c, g, loss->had_holder);

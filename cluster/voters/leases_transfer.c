@@ -13,19 +13,18 @@ void leases_yield(struct cluster *c, unsigned g, const struct holder *to)
     c->granules[g].yielded =
         (struct yielded){.to = *to, .items = c->granules[g].lease.items, .is_announced = !standbys_exist(c)};
     c->granules[g].yielded.data_epoch = serving_lease_give(&c->granules[g].lease);
-    c->granules[g].is_served = c->granules[g].from_file = false;
+    c->granules[g].is_served = false;
 }
 
 void leases_given(struct cluster *c, unsigned g)
 {
-    if (!leases_kept(c) || c->granules[g].lease.serving)
+    if (!leases_kept(c) || lease_runs(&c->granules[g].lease))
         return;
     /* The wait for the data epoch begins now, even if this node has wanted the granule before. */
     c->granules[g].lease.since_us = 0;
-    if (c->granules[g].lease.data_epoch.number == 0)
+    if (c->granules[g].lease.state == LEASE_IDLE)
         return;
     c->granules[g].released = c->granules[g].lease.data_epoch;
-    c->granules[g].from_file = false;
     serving_lease_drop(&c->granules[g].lease);
 }
 
@@ -38,7 +37,7 @@ const struct holder *leases_donor(const struct cluster *c, unsigned g)
     struct holder self;
     struct vitals vitals;
 
-    if (c->granules[g].lease.data_epoch.number > 0)
+    if (c->granules[g].lease.state != LEASE_IDLE)
         return &no_holder;
     if (c->leases->bound || c->granules[g].pull != PULL_NONE)
         return &c->granules[g].source;

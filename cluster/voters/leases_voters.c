@@ -183,10 +183,8 @@ static void start_over(struct cluster *c)
 {
     struct leases *l = c->leases;
 
-    for (unsigned g = 0; leases_kept(c) && g < granules_of(c); g++) {
+    for (unsigned g = 0; leases_kept(c) && g < granules_of(c); g++)
         serving_lease_drop(&c->granules[g].lease);
-        c->granules[g].from_file = false;
-    }
     l->outage = (struct quorum_outage){0};
     voter_start_over(&l->voter, cluster_now(c));
 }

@@ -81,7 +81,7 @@ static bool is_undecided(const struct cluster *c, unsigned g, int64_t now)
     const struct leases *l = c->leases;
     const struct serving_lease *lease = &c->granules[g].lease;
 
-    if (lease->copied.number > 0 && (cluster_life(c, &c->granules[g].failover.claim.dead) == HOLDER_LIVES ||
+    if (lease_is_takeover(lease) && (cluster_life(c, &c->granules[g].failover.claim.dead) == HOLDER_LIVES ||
                                      lease->highest.number > lease->data_epoch.number))
         return false;
     return serving_lease_is_undecided(&l->terms, lease, now) &&
@@ -94,7 +94,7 @@ static bool completes_takeover(const struct cluster *c, unsigned g, int64_t now)
 {
     const struct leases *l = c->leases;
 
-    return c->granules[g].lease.copied.number > 0 && c->granules[g].failover.claim.has_replica &&
+    return lease_is_takeover(&c->granules[g].lease) && c->granules[g].failover.claim.has_replica &&
            holder_equals(&c->granules[g].failover.claim.dead, &l->succeeded) &&
            now - l->succeeded_us < TAKEOVER_LEASES * c->options.lease_us &&
            !serving_lease_is_hopeless(&l->terms, &c->granules[g].lease);
@@ -115,7 +115,7 @@ bool wait_for_voters(struct cluster *c, unsigned g, int64_t now)
         lease->undecided_us = now;
     if (now - lease->undecided_us >= max_wait_us(c))
         return false;
-    if (lease->copied.number > 0)
+    if (lease_is_takeover(lease))
         c->granules[g].failover.claim_us = now;
     return true;
 }

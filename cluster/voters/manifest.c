@@ -25,7 +25,7 @@ static void fill_manifest_entry(const struct cluster *c, unsigned g, struct mani
     entry->transfer = c->granules[g].pull != PULL_NONE ? TRANSFER_RECIPIENT
                       : is_donor(c, g)                 ? TRANSFER_DONOR
                                                        : TRANSFER_NONE;
-    if (lease->keeps && lease->copied.number == 0) {
+    if (lease_has_items(lease) && !lease_is_takeover(lease)) {
         entry->data_epoch = lease->data_epoch;
         entry->items = lease->items;
         if (c->granules[g].pull != PULL_FROM_STANDBY)
@@ -48,7 +48,7 @@ static bool is_unannounced(const struct cluster *c, unsigned g)
 {
     const struct serving_lease *lease = &c->granules[g].lease;
 
-    return lease->keeps && !lease->serving && lease->copied.number == 0 &&
+    return lease_has_items(lease) && !lease_runs(lease) && !lease_is_takeover(lease) &&
            data_epoch_compare(&lease->data_epoch, &c->granules[g].failover.announced) != 0;
 }
 
@@ -76,7 +76,7 @@ static bool is_untold(const struct cluster *c, unsigned g)
 {
     const struct serving_lease *lease = &c->granules[g].lease;
 
-    return c->news_us != NEVER_US && lease->serving && lease->data_epoch.transfers == 0 &&
+    return c->news_us != NEVER_US && lease_runs(lease) && lease->data_epoch.transfers == 0 &&
            rumours_has(c->news, g);
 }
 
@@ -87,7 +87,7 @@ bool cluster_is_recovering(const struct cluster *c)
 
         if (failover->promotion != PROMOTION_NONE || c->granules[g].pull == PULL_AWAITS_OFFER ||
             c->granules[g].give == GIVE_AWAITS_SUCCESSOR || is_untold(c, g) ||
-            c->granules[g].lease.copied.number > 0 || c->granules[g].pull == PULL_FROM_STANDBY ||
+            lease_is_takeover(&c->granules[g].lease) || c->granules[g].pull == PULL_FROM_STANDBY ||
             (c->granules[g].give != GIVE_NONE &&
              !holder_equals(&c->granules[g].recipient, &c->granules[g].yielded.to)))
             return true;
@@ -113,7 +113,7 @@ static bool may_raise_epochs(const struct cluster *c)
 
         alive |= (uint32_t)(r != NULL && r->state == MEMBER_ALIVE) << s;
     }
-    while (g < granules_of(c) && !c->granules[g].lease.serving)
+    while (g < granules_of(c) && !lease_runs(&c->granules[g].lease))
         g++;
     return g == granules_of(c) || (leases_most_have_answered(c, l->raise_us) &&
                                    (!c->draining || voters_are_enough(&l->terms.sets, alive)));
@@ -129,7 +129,7 @@ static bool end_leases(struct cluster *c)
     if (cluster_now(c) < l->expiry_us)
         return false;
     for (unsigned g = 0; g < granules_of(c); g++) {
-        if (c->granules[g].lease.serving)
+        if (lease_runs(&c->granules[g].lease))
             serving_lease_end(&c->granules[g].lease);
     }
     l->expiry_us = 0;
@@ -146,9 +146,9 @@ void failover_raise_epochs(struct cluster *c)
     l->must_raise_epochs = false;
     for (unsigned g = 0; g < granules_of(c); g++) {
         serving_lease_lapse(&l->terms, &c->granules[g].lease, cluster_now(c));
-        if (c->granules[g].lease.serving)
+        if (lease_runs(&c->granules[g].lease))
             serving_lease_raise_epoch(&l->terms, &c->granules[g].lease);
-        else if (c->granules[g].lease.keeps && c->granules[g].lease.copied.number == 0)
+        else if (lease_has_items(&c->granules[g].lease) && !lease_is_takeover(&c->granules[g].lease))
             /* The voters get no release and keep their grants, so the standby has no head start. */
             (void)serving_lease_release(&c->granules[g].lease);
     }
@@ -174,7 +174,7 @@ void cluster_transfer_to_self(struct cluster *c)
     CHECK(!l->must_raise_epochs && l->expiry_us == 0);
     l->expiry_us = cluster_now(c);
     for (unsigned g = 0; l->bound && g < granules_of(c); g++) {
-        if (c->granules[g].lease.serving && l->until_us[g] > l->expiry_us)
+        if (lease_runs(&c->granules[g].lease) && l->until_us[g] > l->expiry_us)
             l->expiry_us = l->until_us[g];
     }
     cluster_raise_epochs(c);
@@ -216,7 +216,7 @@ bool cluster_has_raised_epochs(const struct cluster *c)
     if (leases_kept(c) && c->leases->must_raise_epochs)
         return false;
     for (unsigned g = 0; leases_kept(c) && g < granules_of(c); g++) {
-        if (c->granules[g].lease.serving && !leases_vouched(c, g))
+        if (lease_runs(&c->granules[g].lease) && !leases_vouched(c, g))
             return false;
     }
     return true;

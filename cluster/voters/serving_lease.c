@@ -16,19 +16,12 @@ static const unsigned lease_next[] = {
 #include "cluster/granule/states.def"
 };
 
-static enum lease_state state_of(const struct serving_lease *lease)
-{
-    if (lease->copied.number > 0)
-        return lease->serving ? LEASE_TAKEN_OVER : LEASE_ASKS_WITH_REPLICA;
-    return lease->serving                 ? LEASE_SERVING
-           : lease->keeps                 ? LEASE_ASKS_WITH_ITEMS
-           : lease->data_epoch.number > 0 ? LEASE_ASKS_EMPTY
-                                          : LEASE_IDLE;
-}
-
 void serving_lease_enter(struct serving_lease *lease, enum lease_state next)
 {
-    CHECK(lease_next[state_of(lease)] & TO(next));
+    CHECK(lease_next[lease->state] & TO(next));
+    lease->state = next;
+    if (!lease_is_takeover(lease))
+        lease->copied = (struct data_epoch){0};
 }
 
 /* ---- counting --------------------------------------------------------- */
@@ -92,9 +85,9 @@ bool serving_lease_is_vouched(const struct serving_lease_terms *terms, const str
 
 int64_t serving_lease_until(const struct serving_lease_terms *terms, const struct serving_lease *lease)
 {
-    int64_t latest = lease->serving ? lease->bridge_us : 0;
+    int64_t latest = lease_runs(lease) ? lease->bridge_us : 0;
 
-    for (unsigned v = 0; lease->serving && v < terms->voters; v++) {
+    for (unsigned v = 0; lease_runs(lease) && v < terms->voters; v++) {
         int64_t end = until(terms, &lease->words[v]);
         if (end > latest && is_granted(terms, lease, end - 1))
             latest = end;
@@ -118,54 +111,57 @@ static void rise(struct data_epoch *highest, const struct data_epoch *data_epoch
         *highest = *data_epoch;
 }
 
-/* From now on, asks the voters for this data epoch. `keeps` says whether there are items of it. */
-static void ask_for(struct serving_lease *lease, struct data_epoch data_epoch, bool keeps)
+/* Nothing that the voters have said counts for the next data epoch. */
+void serving_lease_drop(struct serving_lease *lease)
 {
-    CHECK(!lease->serving);
+    serving_lease_enter(lease, LEASE_IDLE);
     memset(lease->words, 0, sizeof lease->words);
     lease->since_us = lease->bridge_us = lease->undecided_us = 0;
-    lease->data_epoch = data_epoch;
-    lease->copied = lease->former = (struct data_epoch){0};
-    lease->keeps = keeps;
+    lease->data_epoch = lease->former = (struct data_epoch){0};
     lease->items++;
+}
+
+static void ask_for(struct serving_lease *lease, enum lease_state state, struct data_epoch data_epoch)
+{
+    CHECK(!lease_runs(lease));
+    serving_lease_drop(lease);
+    serving_lease_enter(lease, state);
+    lease->data_epoch = data_epoch;
     rise(&lease->highest, &data_epoch);
-    if (keeps)
+    if (state == LEASE_ASKS_WITH_ITEMS ||
+        state == LEASE_ASKS_WITH_FILE) /* a failed takeover does not count */
         rise(&lease->had, &data_epoch);
 }
 
 void serving_lease_begin(const struct serving_lease_terms *terms, struct serving_lease *lease)
 {
-    ask_for(lease, (struct data_epoch){.number = lease->highest.number + 1, .founder = terms->self}, false);
+    ask_for(lease, LEASE_ASKS_EMPTY,
+            (struct data_epoch){.number = lease->highest.number + 1, .founder = terms->self});
 }
 
 void serving_lease_take_over(const struct serving_lease_terms *terms, struct serving_lease *lease,
                              const struct data_epoch *copied)
 {
     rise(&lease->highest, copied);
-    serving_lease_begin(terms, lease); /* so a claim in vain does not count for `had` */
-    lease->keeps = true;
+    ask_for(lease, LEASE_ASKS_WITH_REPLICA,
+            (struct data_epoch){.number = lease->highest.number + 1, .founder = terms->self});
     lease->copied = *copied;
 }
 
-bool serving_lease_receive(struct serving_lease *lease, const struct data_epoch *data_epoch)
+bool serving_lease_receive(struct serving_lease *lease, enum lease_state state,
+                           const struct data_epoch *data_epoch)
 {
-    if (lease->serving || data_epoch_compare(data_epoch, &lease->had) <= 0)
+    if (lease_runs(lease) || data_epoch_compare(data_epoch, &lease->had) <= 0)
         return false;
-    ask_for(lease, *data_epoch, true);
+    ask_for(lease, state, *data_epoch);
     return true;
-}
-
-void serving_lease_drop(struct serving_lease *lease)
-{
-    lease->serving = false;
-    ask_for(lease, (struct data_epoch){0}, false);
 }
 
 struct data_epoch serving_lease_give(struct serving_lease *lease)
 {
     struct data_epoch given = lease->data_epoch;
 
-    if (lease->keeps)
+    if (lease_has_items(lease))
         given.transfers++;
     else
         given = (struct data_epoch){0};
@@ -186,7 +182,7 @@ struct data_epoch serving_lease_save(struct serving_lease *lease)
  * contains the marks of the old one. So the voters know that the items are the same. */
 void serving_lease_raise_epoch(const struct serving_lease_terms *terms, struct serving_lease *lease)
 {
-    CHECK(lease->serving || (lease->keeps && lease->copied.number == 0));
+    CHECK(lease_runs(lease) || (lease_has_items(lease) && !lease_is_takeover(lease)));
     lease->since_us = 0;
     if (lease->former.number == 0)
         lease->former = lease->data_epoch;
@@ -213,7 +209,7 @@ struct data_epoch serving_lease_release(struct serving_lease *lease)
     for (unsigned v = 0; v < VOTERS_MAX && former.number > 0; v++)
         words[v].mark = lease->words[v].mark;
     next.transfers++;
-    ask_for(lease, next, lease->keeps);
+    ask_for(lease, lease_is_takeover(lease) ? LEASE_ASKS_WITH_ITEMS : lease->state, next);
     memcpy(lease->words, words, sizeof words);
     lease->items = items;
     lease->former = former;
@@ -224,15 +220,14 @@ struct data_epoch serving_lease_release(struct serving_lease *lease)
 
 void serving_lease_end(struct serving_lease *lease)
 {
-    CHECK(lease->serving);
-    serving_lease_enter(lease, lease->copied.number > 0 ? LEASE_ASKS_WITH_REPLICA : LEASE_ASKS_WITH_ITEMS);
-    lease->serving = false;
+    CHECK(lease_runs(lease));
+    serving_lease_enter(lease, lease_is_takeover(lease) ? LEASE_ASKS_WITH_REPLICA : LEASE_ASKS_WITH_ITEMS);
     forget_answers(lease);
 }
 
 bool serving_lease_lapse(const struct serving_lease_terms *terms, struct serving_lease *lease, int64_t now)
 {
-    if (!lease->serving || now < lease->bridge_us || is_granted(terms, lease, now))
+    if (!lease_runs(lease) || now < lease->bridge_us || is_granted(terms, lease, now))
         return false;
     serving_lease_end(lease);
     return true;
@@ -255,10 +250,10 @@ void serving_lease_adopt(const struct serving_lease_terms *before, struct servin
 
 static bool may_begin(const struct serving_lease_terms *terms, struct serving_lease *lease, int64_t now)
 {
-    if (lease->serving || !(lease->keeps ? is_confirmed(terms, lease, now) : is_granted(terms, lease, now)))
+    if (lease_runs(lease) ||
+        !(lease_has_items(lease) ? is_confirmed(terms, lease, now) : is_granted(terms, lease, now)))
         return false;
-    serving_lease_enter(lease, lease->copied.number > 0 ? LEASE_TAKEN_OVER : LEASE_SERVING);
-    lease->serving = lease->keeps = true;
+    serving_lease_enter(lease, lease_is_takeover(lease) ? LEASE_TAKEN_OVER : LEASE_SERVING);
     rise(&lease->had, &lease->data_epoch);
     lease->count++;
     return true;
@@ -268,9 +263,10 @@ struct grant_request serving_lease_question(const struct serving_lease_terms *te
                                             struct serving_lease *lease, unsigned granule, unsigned voter,
                                             int64_t now)
 {
-    CHECK(lease->data_epoch.number > 0 && voter < terms->voters);
+    CHECK(lease->state != LEASE_IDLE && voter < terms->voters);
     serving_lease_lapse(terms, lease, now);
-    return (struct grant_request){granule, lease->data_epoch, lease->serving && is_granted(terms, lease, now),
+    return (struct grant_request){granule, lease->data_epoch,
+                                  lease_runs(lease) && is_granted(terms, lease, now),
                                   lease->words[voter].mark, lease->copied};
 }
 
@@ -286,7 +282,7 @@ static bool is_late(const struct serving_lease_terms *terms, const struct servin
 /* The voters vouch for a replica only as long as the holder has not raised the data epoch. */
 static bool may_grant_later(const struct serving_lease *lease, const struct grant_reply *answer)
 {
-    return lease->copied.number == 0 || data_epoch_covers(&lease->copied, &answer->data_epoch);
+    return !lease_is_takeover(lease) || data_epoch_covers(&lease->copied, &answer->data_epoch);
 }
 
 bool serving_lease_answered(const struct serving_lease_terms *terms, struct serving_lease *lease,
@@ -298,8 +294,7 @@ bool serving_lease_answered(const struct serving_lease_terms *terms, struct serv
     CHECK(voter < terms->voters);
     serving_lease_lapse(terms, lease, now);
     rise(&lease->highest, &answer->data_epoch);
-    if (lease->data_epoch.number == 0 || is_late(terms, word, asked_us, now) ||
-        (answer->granted && order != 0))
+    if (lease->state == LEASE_IDLE || is_late(terms, word, asked_us, now) || (answer->granted && order != 0))
         return false;
     *word = (struct serving_lease_word){
         .asked_us = asked_us, .mark = answer->mark, .vouches = answer->vouches, .anew = answer->anew};
@@ -353,7 +348,7 @@ bool serving_lease_is_hopeless(const struct serving_lease_terms *terms, const st
 
     for (unsigned v = 0; v < terms->voters; v++)
         vouching |= (uint32_t)(lease->words[v].said == SAID_NOTHING || lease->words[v].vouches ||
-                               (lease->copied.number > 0 && lease->words[v].said == SAID_HELD))
+                               (lease_is_takeover(lease) && lease->words[v].said == SAID_HELD))
                     << v;
     return !may_vouch(terms, vouching);
 }
@@ -365,14 +360,14 @@ bool serving_lease_is_undecided(const struct serving_lease_terms *terms, const s
 {
     bool has_rival = false, is_passed = false;
 
-    CHECK(!lease->serving);
+    CHECK(!lease_runs(lease));
     for (const struct serving_lease_word *word = lease->words; word < lease->words + terms->voters; word++) {
         has_rival |= word->said == SAID_HELD && now - word->asked_us < terms->span_us / 2;
         is_passed |= word->said == SAID_PASSED;
     }
-    if (!lease->keeps)
+    if (!lease_has_items(lease))
         return !has_rival && !is_passed;
-    return !serving_lease_is_hopeless(terms, lease) && (lease->copied.number == 0 || !has_rival);
+    return !serving_lease_is_hopeless(terms, lease) && (!lease_is_takeover(lease) || !has_rival);
 }
 
 /* If a voter knows a later data epoch, it will never grant this one. Together with one voter that does not
@@ -384,19 +379,19 @@ enum serving_lease_advice serving_lease_advice(const struct serving_lease_terms 
     int64_t waited = lease->since_us > 0 ? now - lease->since_us : 0;
     unsigned passed = 0, held = 0;
 
-    if (lease->data_epoch.number == 0)
+    if (lease->state == LEASE_IDLE)
         return SERVING_LEASE_GO_ON;
     for (unsigned v = 0; v < terms->voters; v++) {
         passed += lease->words[v].said == SAID_PASSED;
         held += lease->words[v].said == SAID_HELD;
     }
-    if (lease->serving)
+    if (lease_runs(lease))
         return serving_lease_is_outbid(terms, lease, now) ? SERVING_LEASE_RAISE_EPOCH : SERVING_LEASE_GO_ON;
-    if (lease->keeps ? serving_lease_is_hopeless(terms, lease) : passed > 0)
+    if (lease_has_items(lease) ? serving_lease_is_hopeless(terms, lease) : passed > 0)
         return SERVING_LEASE_BEGIN;
     /* The voters that can vouch for a replica wait until the dead holder's lease has expired. One that has
      * just started does not know the holder, so it answers much earlier. */
-    if (lease->copied.number > 0 && held > 0)
+    if (lease_is_takeover(lease) && held > 0)
         return SERVING_LEASE_GO_ON;
     if (is_granted(terms, lease, now))
         return waited >= terms->span_us / 2 ? SERVING_LEASE_BEGIN : SERVING_LEASE_GO_ON;
@@ -415,14 +410,15 @@ void serving_lease_check(const struct serving_lease_terms *terms, const struct s
         CHECK(!word->vouches || word->said == SAID_YES);
         CHECK(!word->anew || word->vouches);
         CHECK(word->said != SAID_YES || word->mark != 0);
-        CHECK(word->said == SAID_NOTHING || lease->data_epoch.number > 0);
+        CHECK(word->said == SAID_NOTHING || lease->state != LEASE_IDLE);
         granted |= (uint32_t)(word->said == SAID_YES) << v;
     }
-    CHECK(!lease->serving ||
-          (lease->keeps && (lease->bridge_us > 0 || voters_are_enough(&terms->sets, granted))));
-    CHECK(lease->serving || lease->bridge_us == 0);
-    CHECK(!lease->keeps || lease->data_epoch.number > 0);
-    CHECK(lease->former.number == 0 || (lease->keeps && lease->former.number < lease->data_epoch.number));
+    CHECK(!lease_runs(lease) || lease->bridge_us > 0 || voters_are_enough(&terms->sets, granted));
+    CHECK(lease_runs(lease) || lease->bridge_us == 0);
+    CHECK((lease->state != LEASE_IDLE) == (lease->data_epoch.number != 0));
+    CHECK(lease_is_takeover(lease) == (lease->copied.number != 0));
+    CHECK(lease->former.number == 0 ||
+          (lease_has_items(lease) && lease->former.number < lease->data_epoch.number));
     CHECK(data_epoch_compare(&lease->data_epoch, &lease->highest) <= 0 &&
           data_epoch_compare(&lease->had, &lease->highest) <= 0);
 }

@@ -56,18 +56,15 @@ struct serving_lease_word {
 
 /* The state of one granule. All zeroes: this node has never asked for it. */
 struct serving_lease {
+    enum lease_state state;
+    uint32_t items;               /* changes whenever the kept items become invalid */
     struct data_epoch data_epoch; /* the data epoch that this node asks for; number 0: none */
     struct data_epoch highest;    /* the highest one that this process has received */
     struct data_epoch had;        /* the highest one whose items this process had, or was about to get */
-    /* During a failover: the data epoch under which the items were replicated from another node. Number 0:
-     * they are not from a replica. The caller sets this to 0 when the lease has begun. */
-    struct data_epoch copied;
+    struct data_epoch copied;     /* only during a takeover: the data epoch of the replica */
     /* After the data epoch was raised: the previous one, until a majority vouches for the new one. Otherwise
      * number 0. */
     struct data_epoch former;
-    bool keeps;     /* there are items, here or at the node that gave the granule to this one */
-    uint32_t items; /* changes whenever the kept items become invalid */
-    bool serving;
     /* Number of leases so far. A reply is valid only under the lease in which its request was executed. */
     uint32_t count;
     int64_t since_us;     /* when the first voter granted this epoch or refused it for ever; 0: none has */
@@ -76,7 +73,24 @@ struct serving_lease {
     struct serving_lease_word words[VOTERS_MAX];
 };
 
-/* Checks the transition against states.def. */
+static inline bool lease_runs(const struct serving_lease *lease)
+{
+    return lease->state == LEASE_SERVING || lease->state == LEASE_TAKEN_OVER;
+}
+
+static inline bool lease_is_takeover(const struct serving_lease *lease)
+{
+    return lease->state == LEASE_ASKS_WITH_REPLICA || lease->state == LEASE_TAKEN_OVER;
+}
+
+/* The items may also be in a replica, or still at the donor. */
+static inline bool lease_has_items(const struct serving_lease *lease)
+{
+    return lease->state != LEASE_IDLE && lease->state != LEASE_ASKS_EMPTY;
+}
+
+/* Checks the transition against states.def. The caller uses it to leave LEASE_TAKEN_OVER and
+ * LEASE_ASKS_WITH_FILE. */
 void serving_lease_enter(struct serving_lease *, enum lease_state);
 /* Asks the voters for a granule of which this node has no items. Must not be called during a lease. */
 void serving_lease_begin(const struct serving_lease_terms *, struct serving_lease *);
@@ -84,9 +98,9 @@ void serving_lease_begin(const struct serving_lease_terms *, struct serving_leas
  * Must not be called during a lease. */
 void serving_lease_take_over(const struct serving_lease_terms *, struct serving_lease *,
                              const struct data_epoch *copied);
-/* Asks the voters for a granule that another node has handed over. Returns false if this node already serves
- * the granule, or if the offer is outdated. */
-bool serving_lease_receive(struct serving_lease *, const struct data_epoch *);
+/* Asks the voters for a granule that another process has handed over, directly (LEASE_ASKS_WITH_ITEMS) or in
+ * a file. Returns false if this node already serves the granule, or if the offer is outdated. */
+bool serving_lease_receive(struct serving_lease *, enum lease_state, const struct data_epoch *);
 /* Transfers the items to another node. Returns the data epoch for which the recipient has to ask; number 0:
  * there are no items. The caller must not send it before the whole node has stopped serving the granule. */
 struct data_epoch serving_lease_give(struct serving_lease *);

@@ -44,7 +44,7 @@ static unsigned vouching(const struct cluster *c)
 
     for (unsigned g = 0; g < granules_of(c); g++) {
         const struct serving_lease *lease = &c->granules[g].lease;
-        uint32_t vouch = lease->serving ? work & serving_lease_vouched(&l->terms, lease, now) : work;
+        uint32_t vouch = lease_runs(lease) ? work & serving_lease_vouched(&l->terms, lease, now) : work;
 
         if (vouch != work && (unsigned)__builtin_popcount(vouch) < least)
             least = (unsigned)__builtin_popcount(vouch);
@@ -63,7 +63,7 @@ static bool is_fragile(const struct cluster *c)
     for (unsigned s = 0; s < l->record.count; s++)
         living |= (uint32_t)(leases_who_has(c, s) != NULL) << s;
     for (unsigned g = 0; g < granules_of(c); g++)
-        if (c->granules[g].lease.serving)
+        if (lease_runs(&c->granules[g].lease))
             vouch &= serving_lease_vouched(&l->terms, &c->granules[g].lease, now);
     /* The last round stands for the crash of a node that is no voter. */
     for (unsigned s = 0; s <= l->record.count; s++)
@@ -84,7 +84,7 @@ static void find_vouches(const struct cluster *c, int64_t until_us[VOTERS_MAX])
     for (unsigned g = 0; g < granules_of(c); g++) {
         const struct serving_lease *lease = &c->granules[g].lease;
 
-        if (!lease->keeps || lease->copied.number > 0) /* a pending claim is not in the manifest */
+        if (!lease_has_items(lease) || lease_is_takeover(lease)) /* a pending claim is not in the manifest */
             continue;
         for (unsigned s = 0; s < l->terms.voters; s++) {
             int64_t end_us = lease->words[s].vouches ? lease->words[s].asked_us + l->terms.span_us : 0;

@@ -116,7 +116,7 @@ static void keep_marks(const struct game *g, struct game_node *n, const struct s
 static void copy_ends(struct game_node *n)
 {
     if (n->copied && !n->open)
-        n->since = n->serving_lease.serving ? n->serving_lease.count : 0;
+        n->since = lease_runs(&n->serving_lease) ? n->serving_lease.count : 0;
     n->open = n->open || n->copied;
     n->changes += n->copied;
     n->copied = false;
@@ -273,16 +273,18 @@ static bool answer(struct game *g, struct letter *l)
 static bool begin_wrongly(const struct game *g, struct game_node *n)
 {
     struct serving_lease *t = &n->serving_lease;
+    enum lease_state before = t->state;
     uint32_t vouching = 0;
 
     for (unsigned s = 0; s < GAME_PLACES; s++)
         vouching |= (uint32_t)t->words[s].vouches << s;
-    if (t->serving || !voters_are_enough(&n->terms.sets, vouching))
+    if (lease_runs(t) || !voters_are_enough(&n->terms.sets, vouching))
         return false;
-    t->serving = true;
-    t->serving = serves(g, n);
-    t->count += t->serving;
-    return t->serving;
+    t->state = lease_is_takeover(t) ? LEASE_TAKEN_OVER : LEASE_SERVING;
+    if (!serves(g, n))
+        t->state = before;
+    t->count += lease_runs(t);
+    return lease_runs(t);
 }
 
 static void hear(struct game *g, const struct letter *l, unsigned voter)
@@ -299,7 +301,7 @@ static void hear(struct game *g, const struct letter *l, unsigned voter)
         if (l->marks != voter_add_mark(0, serving_lease_mark(&n->terms, t, voter)))
             return;
         began = serving_lease_renewed(&n->terms, t, voter, asked, now);
-    } else if (g->mistake == LAPSE_UNSEEN && t->serving && said.granted &&
+    } else if (g->mistake == LAPSE_UNSEEN && lease_runs(t) && said.granted &&
                data_epoch_compare(&t->data_epoch, &said.data_epoch) == 0 && now < asked + n->terms.span_us) {
         t->words[voter] = (struct serving_lease_word){asked, said.mark, SAID_YES, said.vouches, said.anew};
         return;
@@ -308,11 +310,11 @@ static void hear(struct game *g, const struct letter *l, unsigned voter)
     }
     if (g->mistake == LONG_VOUCH)
         began = begin_wrongly(g, n) || began;
-    if (began && t->copied.number > 0) {
+    if (began && lease_is_takeover(t)) {
         n->value = n->copy.session == n->copy.named || g->mistake == COPIES_SWAPPED ? n->copy.value : 0;
         n->copied = n->open = n->fenced = false;
         n->standby_node.session = 0;
-        t->copied = (struct data_epoch){0};
+        serving_lease_enter(t, LEASE_SERVING);
         g->taken_over += n->value != 0;
     }
     if (began)
@@ -327,7 +329,7 @@ static void take_transfer(struct game *g, const struct letter *l)
 
     if (g->mistake == TRANSFER_TWICE)
         n->serving_lease.had = n->serving_lease.data_epoch;
-    if (!serving_lease_receive(&n->serving_lease, &l->data_epoch))
+    if (!serving_lease_receive(&n->serving_lease, LEASE_ASKS_WITH_ITEMS, &l->data_epoch))
         return;
     keep_marks(g, n, &was);
     copy_ends(n);
@@ -353,7 +355,7 @@ static bool is_settled(const struct game *g, struct game_node *n)
 
 static bool has_own_items(const struct game_node *n)
 {
-    return n->serving_lease.keeps && n->serving_lease.copied.number == 0;
+    return lease_has_items(&n->serving_lease) && !lease_is_takeover(&n->serving_lease);
 }
 
 static struct letter to_standby(struct game *g, unsigned node, enum letter_kind kind)
@@ -393,7 +395,7 @@ void game_copies(struct game *g, unsigned node)
     struct game_node *n = &g->node[node];
     struct letter l = to_standby(g, node, LETTER_COPY);
 
-    if (n->standby_node.session == 0 || !n->serving_lease.serving || !is_settled(g, n))
+    if (n->standby_node.session == 0 || !lease_runs(&n->serving_lease) || !is_settled(g, n))
         return;
     n->copied = true;
     SAY("node %u copies %u to its standby", node, l.value);
@@ -419,7 +421,7 @@ void game_tells_data_epoch(struct game *g, unsigned node)
     const struct game_node *n = &g->node[node];
     struct letter l = to_standby(g, node, LETTER_DATA_EPOCH);
 
-    if (!n->serving_lease.serving) {
+    if (!lease_runs(&n->serving_lease)) {
         tell_manifest(g, node);
         return;
     }
@@ -456,8 +458,8 @@ void game_fences(struct game *g, unsigned node)
     SAY("node %u fences its standby", node);
     copy_ends(n);
     n->standby_node.session = 0;
-    n->fenced = n->open && n->serving_lease.serving;
-    if (n->serving_lease.serving) {
+    n->fenced = n->open && lease_runs(&n->serving_lease);
+    if (lease_runs(&n->serving_lease)) {
         serving_lease_raise_epoch(&n->terms, &n->serving_lease);
         return;
     }
@@ -471,7 +473,7 @@ void game_takes_over(struct game *g, unsigned node)
     struct game_node *n = &g->node[node];
 
     serving_lease_lapse(&n->terms, &n->serving_lease, clock_now(g, &n->clock));
-    if (n->serving_lease.serving || n->copy.session == 0 || n->copy.data_epoch.number == 0)
+    if (lease_runs(&n->serving_lease) || n->copy.session == 0 || n->copy.data_epoch.number == 0)
         return;
     SAY("node %u asks with a copy of data epoch %d", node, (int)n->copy.data_epoch.number);
     serving_lease_take_over(&n->terms, &n->serving_lease, &n->copy.data_epoch);
@@ -485,7 +487,7 @@ void game_offers(struct game *g, unsigned node, unsigned owner)
     const struct game_node *n = &g->node[node];
     struct game_node *o = &g->node[owner];
 
-    if (n->given.data_epoch.number == 0 || o->serving_lease.serving)
+    if (n->given.data_epoch.number == 0 || lease_runs(&o->serving_lease))
         return;
     SAY("node %u offers %u to node %u", node, n->given.value, owner);
     o->copy.session = ++g->sessions;
@@ -512,7 +514,7 @@ static void hear_holder(struct game *g, struct letter l)
             h->copy.value = l.value;
         return;
     case LETTER_VOID:
-        if (h->serving_lease.serving && h->serving_lease.copied.number > 0)
+        if (lease_runs(&h->serving_lease) && lease_is_takeover(&h->serving_lease))
             return;
         h->copy.value = 0;
         if (l.changes > h->copy.changes) /* this may be an older message that is late */
@@ -603,10 +605,10 @@ void game_asks(struct game *g, unsigned node, unsigned voter)
         l.kind = LETTER_RENEWAL;
         l.marks = voter_add_mark(0, serving_lease_mark(&n->terms, t, voter));
     } else if (g->mistake == LAPSE_UNSEEN) {
-        l.question = (struct grant_request){0, t->data_epoch, t->serving, t->words[voter].mark, {0}};
+        l.question = (struct grant_request){0, t->data_epoch, lease_runs(t), t->words[voter].mark, {0}};
     } else {
         l.question = serving_lease_question(&n->terms, t, 0, voter, l.asked_us);
-        l.question.serving |= g->mistake == BRIDGE_SERVES && t->serving;
+        l.question.serving |= g->mistake == BRIDGE_SERVES && lease_runs(t);
     }
     l.data_epoch = l.question.data_epoch;
     send(g, &l);
@@ -654,7 +656,8 @@ void game_withdraws(struct game *g, unsigned node)
                        .data_epoch = n->serving_lease.data_epoch};
 
     serving_lease_lapse(&n->terms, &n->serving_lease, clock_now(g, &n->clock));
-    if (n->serving_lease.serving || (n->serving_lease.copied.number == 0 && g->mistake != SERVED_WITHDRAWS))
+    if (lease_runs(&n->serving_lease) ||
+        (!lease_is_takeover(&n->serving_lease) && g->mistake != SERVED_WITHDRAWS))
         return;
     SAY("node %u withdraws %d", node, (int)l.data_epoch.number);
     serving_lease_drop(&n->serving_lease);
@@ -667,7 +670,7 @@ void game_raises_epoch(struct game *g, unsigned node)
     struct game_node *n = &g->node[node];
 
     serving_lease_lapse(&n->terms, &n->serving_lease, clock_now(g, &n->clock));
-    if (!n->serving_lease.serving)
+    if (!lease_runs(&n->serving_lease))
         return;
     serving_lease_raise_epoch(&n->terms, &n->serving_lease);
     SAY("node %u raises its data epoch to %d", node, (int)n->serving_lease.data_epoch.number);
@@ -679,9 +682,9 @@ static void give_up(struct game *g, unsigned node)
     int64_t now = clock_now(g, &n->clock);
 
     serving_lease_lapse(&n->terms, &n->serving_lease, now);
-    if (n->serving_lease.serving || n->serving_lease.data_epoch.number == 0)
+    if (lease_runs(&n->serving_lease) || n->serving_lease.data_epoch.number == 0)
         return;
-    if (n->serving_lease.copied.number > 0 && pick(g, 4) > 0)
+    if (lease_is_takeover(&n->serving_lease) && pick(g, 4) > 0)
         game_withdraws(g, node);
     else if (serving_lease_advice(&n->terms, &n->serving_lease, now) == SERVING_LEASE_BEGIN ||
              pick(g, 2) == 0)
@@ -696,7 +699,7 @@ void game_requests(struct game *g, unsigned node, bool writes)
 {
     struct game_node *n = &g->node[node];
 
-    if (!n->serving_lease.serving && !n->serves_on)
+    if (!lease_runs(&n->serving_lease) && !n->serves_on)
         return;
     if (writes) {
         copy_ends(n);
@@ -825,7 +828,7 @@ void game_resumes_node(struct game *g, unsigned node)
         game_writes(g, node);
     data_epoch = serving_lease_save(&n->serving_lease);
     start_node(g, node, n->list);
-    if (data_epoch.number > 0 && serving_lease_receive(&n->serving_lease, &data_epoch))
+    if (data_epoch.number > 0 && serving_lease_receive(&n->serving_lease, LEASE_ASKS_WITH_ITEMS, &data_epoch))
         n->value = value;
 }
 
@@ -982,7 +985,7 @@ static void move_copies(struct game *g, unsigned node)
 
     if (g->mistake == COPIES_FORGOTTEN && !serves(g, n))
         n->copied = n->open = false;
-    if (!n->serving_lease.serving) {
+    if (!lease_runs(&n->serving_lease)) {
         switch (pick(g, 8)) {
         case 0: game_fences(g, node); break;
         case 1: game_offers(g, pick(g, g->nodes), node); break;
@@ -993,7 +996,7 @@ static void move_copies(struct game *g, unsigned node)
             break;
         default: game_takes_over(g, node); break;
         }
-        if (n->serving_lease.copied.number > 0)
+        if (lease_is_takeover(&n->serving_lease))
             ask_all(g, node);
         return;
     }

@@ -393,7 +393,7 @@ static void a_recipient_waits_for_the_data_epoch_after_a_failed_claim(void **sta
     for (int64_t us = 0; cluster_counters(recipient)->gains == gains; us += 50) {
         assert_true(us < 5 * FLEET_SECOND);
         for (unsigned g = 0; g < GRANULES_MIN; g++) {
-            if (!serving_lease_at(f, 0, g)->serving)
+            if (!lease_runs(serving_lease_at(f, 0, g)))
                 recipient->granules[g].lease.since_us = 1; /* like failover_give_up() */
         }
         fleet_run(f, 50);

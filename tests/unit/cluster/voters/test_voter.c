@@ -357,11 +357,11 @@ static void items_are_served_again_if_most_vouch(void **state)
     items = t.items;
     for (unsigned s = 0; s < 4; s++)
         hears(&alice, &t, s % 2); /* voter 2 is never asked */
-    assert_true(t.serving && t.words[0].vouches && t.words[1].vouches);
+    assert_true(lease_runs(&t) && t.words[0].vouches && t.words[1].vouches);
     now += 2 * T;
     assert_false(hears(&alice, &t, 0));
     assert_false(hears(&alice, &t, 2));
-    assert_false(t.serving); /* a majority has granted it, but only one of them vouches */
+    assert_false(lease_runs(&t)); /* a majority has granted it, but only one of them vouches */
     assert_true(hears(&alice, &t, 1));
     assert_int_equal(t.count, 2);
     assert_int_equal(t.items, items);
@@ -369,7 +369,7 @@ static void items_are_served_again_if_most_vouch(void **state)
      * here are outdated. */
     given = serving_lease_give(&t);
     given.transfers++;
-    assert_true(serving_lease_receive(&t, &given));
+    assert_true(serving_lease_receive(&t, LEASE_ASKS_WITH_ITEMS, &given));
     assert_int_not_equal(t.items, items);
 }
 
@@ -392,7 +392,7 @@ static void items_are_renamed_to_get_past_a_later_data_epoch(void **state)
     items = t.items;
     serving_lease_raise_epoch(&alice, &t);
     assert_int_equal(t.data_epoch.number, 8);
-    assert_true(t.serving && t.count == 1 && t.items == items);
+    assert_true(lease_runs(&t) && t.count == 1 && t.items == items);
     assert_int_equal(serving_lease_vouched(&alice, &t, now), 0);
     /* Do not raise the data epoch again before a majority vouches. */
     assert_int_equal(serving_lease_advice(&alice, &t, now), SERVING_LEASE_GO_ON);
@@ -453,7 +453,7 @@ static void answers_that_do_not_count(void **state)
     assert_int_equal(t.words[0].said, SAID_YES);
     assert_true(serving_lease_answered(&alice, &t, 1, now, &yes, now));
     serving_lease_answered(&alice, &t, 0, now + 1, &no, now + 1);
-    assert_false(t.serving);
+    assert_false(lease_runs(&t));
     no.data_epoch = (struct data_epoch){3, BOB, 0};
     serving_lease_answered(&alice, &t, 1, now + 1, &no, now + 1);
     assert_int_equal(t.words[1].said, SAID_PASSED);
@@ -473,16 +473,16 @@ static void a_transfer_is_taken_once(void **state)
     for (unsigned i = 0; i < 6; i++)
         hears(&alice, &from, i % 3);
     transfer = serving_lease_give(&from);
-    assert_true(transfer.transfers == 1 && !from.serving && from.data_epoch.number == 0);
-    assert_true(serving_lease_receive(&to, &transfer));
+    assert_true(transfer.transfers == 1 && !lease_runs(&from) && from.data_epoch.number == 0);
+    assert_true(serving_lease_receive(&to, LEASE_ASKS_WITH_ITEMS, &transfer));
     hears(&bob, &to, 0);
     assert_true(hears(&bob, &to, 1)); /* at once, and with all items */
-    assert_false(serving_lease_receive(&to, &transfer));
+    assert_false(serving_lease_receive(&to, LEASE_ASKS_WITH_ITEMS, &transfer));
     serving_lease_drop(&to);
-    assert_false(serving_lease_receive(&to, &transfer));
-    assert_false(serving_lease_receive(&from, &transfer));
+    assert_false(serving_lease_receive(&to, LEASE_ASKS_WITH_ITEMS, &transfer));
+    assert_false(serving_lease_receive(&from, LEASE_ASKS_WITH_ITEMS, &transfer));
     serving_lease_begin(&bob, &to);
-    assert_true(to.data_epoch.number == transfer.number + 1 && !to.keeps);
+    assert_true(to.data_epoch.number == transfer.number + 1 && !lease_has_items(&to));
 }
 
 /* Two nodes asked for the granule at the same time, and one got it. It may transfer the granule to the other,
@@ -495,9 +495,9 @@ static void a_transfer_is_taken_by_who_had_wanted_it(void **state)
     (void)state;
     serving_lease_begin(&bob, &t);
     assert_true(data_epoch_compare(&transfer, &t.data_epoch) < 0);
-    assert_true(serving_lease_receive(&t, &transfer));
+    assert_true(serving_lease_receive(&t, LEASE_ASKS_WITH_ITEMS, &transfer));
     serving_lease_drop(&t);
-    assert_false(serving_lease_receive(&t, &transfer));
+    assert_false(serving_lease_receive(&t, LEASE_ASKS_WITH_ITEMS, &transfer));
 }
 
 static void advice(void **state)
@@ -520,7 +520,7 @@ static void advice(void **state)
     now += T;
     hears(&bob, &b, 0);
     hears(&bob, &b, 2);
-    assert_true(b.serving);
+    assert_true(lease_runs(&b));
     hears(&alice, &a, 0);
     hears(&alice, &a, 2);
     assert_int_equal(serving_lease_advice(&alice, &a, now),
