@@ -11,6 +11,19 @@ static const unsigned give_next[] = {
 #include "cluster/granule/states.def"
 };
 
+bool granule_waits(struct granule *granule, enum wait_reason reason, int64_t until_us, int64_t now)
+{
+    granule->wait = reason;
+    granule->wait_us = until_us;
+    return now < until_us;
+}
+
+void granule_release(struct granule *granule)
+{
+    granule->released = granule->lease.data_epoch;
+    serving_lease_drop(&granule->lease);
+}
+
 void pull_enter(struct granule *granule, enum pull_state next)
 {
     CHECK(pull_next[granule->pull] & TO(next));

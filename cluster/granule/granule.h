@@ -23,6 +23,7 @@ struct granule_loss {
 
 /* The basis on which this node claims the granule of a dead node. */
 struct claim {
+    int64_t since_us;
     struct holder dead;
     struct manifest_entry manifest_entry;
     bool has_replica; /* false: the donor that had transferred the granule to it still has all items */
@@ -32,12 +33,11 @@ struct claim {
 /* A standby gives a failed claim up within this time, and then repeats its withdrawal for as long. */
 enum { WITHDRAWAL_LEASES = 3 };
 
-/* What failover.c and manifest.c know about one granule. Times are 0 while nothing waits. */
+/* What failover.c and manifest.c know about one granule. */
 struct failover {
     struct data_epoch announced; /* the last data epoch that all in-sync standbys have confirmed */
     struct data_epoch transfer;  /* with which this node has got the granule */
-    struct claim claim;          /* valid while the serving lease has `copied` */
-    int64_t claim_us;
+    struct claim claim;          /* only during a takeover */
     struct data_epoch withdrawn; /* of the last claim that this node has given up */
     int64_t withdraws_us;        /* until when it repeats that withdrawal */
     struct claim offer;          /* from the donor that had transferred the granule to the dead node */
@@ -51,9 +51,10 @@ struct failover {
     enum promotion promotion;
     struct holder predecessor; /* the dead node whose replica `promotion` refers to */
     uint32_t items;            /* of the serving lease to which the promotion belongs */
-    int64_t found_us;          /* since when this node could claim the granule with a replica */
-    int64_t missing_us;        /* since when the holder is dead */
-    int64_t outbid_us;         /* since when some voter has a later data epoch than the one that is served */
+    /* These are independent of the states, and can run at the same time. 0: not so. */
+    int64_t replica_found_us; /* since when this node could claim the granule with a replica */
+    int64_t holder_died_us;   /* since when the holder is dead */
+    int64_t outbid_us;        /* since when some voter has a later data epoch than the one that is served */
 };
 
 static const struct holder no_holder;
@@ -62,6 +63,8 @@ static const struct holder no_holder;
 struct granule {
     enum pull_state pull;
     enum give_state give;
+    enum wait_reason wait; /* of the last round; valid until wait_us */
+    int64_t wait_us;
     bool is_claimed; /* the holder has not answered the last claim of this node yet */
     bool is_served;  /* the table and the next view know that the lease runs */
     struct serving_lease lease;
@@ -80,6 +83,10 @@ struct granule {
 
 struct cluster;
 
+/* Returns true if the time is not up yet, and records what the granule waits for. */
+bool granule_waits(struct granule *, enum wait_reason, int64_t until_us, int64_t now_us);
+/* Stops asking for the granule, and tells the voters in the next round. */
+void granule_release(struct granule *);
 /* These two check the transition against states.def. */
 void pull_enter(struct granule *, enum pull_state);
 void give_enter(struct granule *, enum give_state);

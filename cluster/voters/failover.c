@@ -38,6 +38,11 @@ static bool have_passed(const struct cluster *c, int64_t since_us, int quarters)
     return cluster_now(c) - since_us >= c->options.lease_us / 4 * quarters;
 }
 
+static bool waits(struct cluster *c, unsigned g, enum wait_reason reason, int64_t until_us)
+{
+    return granule_waits(&c->granules[g], reason, until_us, cluster_now(c));
+}
+
 static bool is_dead(const struct cluster *c, const struct holder *process)
 {
     return process->boots > 0 && cluster_life(c, process) == HOLDER_DEAD;
@@ -117,43 +122,44 @@ static void begin(struct cluster *c, unsigned g, const struct claim *claim)
     if (rank > lease->highest.number)
         lease->highest = (struct data_epoch){.number = rank};
     failover->claim = *claim;
-    failover->claim_us = cluster_now(c);
+    failover->claim.since_us = cluster_now(c);
     failover->offer = (struct claim){0};
     serving_lease_take_over(&c->leases->terms, lease, &failover->claim.manifest_entry.data_epoch);
 }
 
 /* Returns true if the holder is dead, but may still return with its items. */
-static bool awaits_holder(const struct cluster *c, unsigned g)
+static bool awaits_holder(struct cluster *c, unsigned g)
 {
-    int64_t since_us = c->granules[g].failover.missing_us;
+    int64_t since_us = c->granules[g].failover.holder_died_us;
 
     return since_us != 0 &&
-           cluster_now(c) - since_us < wait_for_return_us(c, &holders_at(c->table, g)->holder);
+           waits(c, g, WAIT_HOLDER, since_us + wait_for_return_us(c, &holders_at(c->table, g)->holder));
 }
 
 bool failover_decide(struct cluster *c, unsigned g)
 {
     const struct held *held = holders_at(c->table, g);
-    int64_t since_us = c->granules[g].lease.since_us;
+    struct granule *granule = &c->granules[g];
+    struct failover *failover = &granule->failover;
+    int64_t since_us = granule->lease.since_us;
     struct claim claim;
 
     if (!standbys_exist(c))
         return false;
     if (find_replica(c, g, &claim)) {
-        struct failover *failover = &c->granules[g].failover;
-
-        if (failover->found_us <
-            since_us) /* as a recipient, it may have wanted the granule before the death */
-            failover->found_us = cluster_now(c);
-        if (!claim.manifest_entry.is_second || have_passed(c, failover->found_us, SECOND_WAITS))
+        if (failover->replica_found_us < since_us) /* a recipient may have wanted it before the death */
+            failover->replica_found_us = cluster_now(c);
+        if (!claim.manifest_entry.is_second ||
+            !waits(c, g, WAIT_FIRST_STANDBY, after(c, failover->replica_found_us, SECOND_WAITS)))
             begin(c, g, &claim);
         return true;
     }
-    if (c->granules[g].pull == PULL_AWAITS_OFFER)
-        return true;
+    if (granule->pull == PULL_AWAITS_OFFER) /* only follow_source() ends this wait */
+        return granule_waits(granule, WAIT_OFFER, offer_deadline_us(c, granule), INT64_MIN);
     if (leases_donor(c, g)->boots > 0)
-        return cluster_now(c) - since_us <
-               c->options.lease_us + DATA_EPOCH_WAITS_US + wait_for_return_us(c, &c->granules[g].source);
+        return waits(c, g, WAIT_DATA_EPOCH,
+                     since_us + c->options.lease_us + DATA_EPOCH_WAITS_US +
+                         wait_for_return_us(c, &granule->source));
     /* A new node may have no record of the dead holder. It need not wait for its turn, because claims_wants()
      * has already waited until the members were calm. But a donor may not know this node yet, so its offer
      * needs time. */
@@ -161,11 +167,11 @@ bool failover_decide(struct cluster *c, unsigned g)
         return false;
     if ((is_dead(c, &held->holder) ||
          (held->source.boots > 0 && cluster_life(c, &held->source) == HOLDER_LIVES)) &&
-        !have_passed(c, since_us, OTHERS_WAIT))
+        waits(c, g, WAIT_STANDBY, after(c, since_us, OTHERS_WAIT)))
         return true;
-    claim = c->granules[g].failover.offer;
+    claim = failover->offer;
     if (!holder_equals(&claim.dead, &held->holder) ||
-        data_epoch_compare(&claim.manifest_entry.data_epoch, &c->granules[g].failover.refused_offer) == 0)
+        data_epoch_compare(&claim.manifest_entry.data_epoch, &failover->refused_offer) == 0)
         return awaits_holder(c, g);
     begin(c, g, &claim);
     return true;
@@ -193,7 +199,7 @@ bool failover_receive(struct cluster *c, unsigned g, const struct data_epoch *tr
 }
 
 /* Returns true if the claim has only failed because a holder that counts as dead still renews its leases. */
-static bool may_succeed_later(const struct cluster *c, unsigned g)
+static bool may_succeed_later(struct cluster *c, unsigned g)
 {
     const struct serving_lease *lease = &c->granules[g].lease;
     bool is_held = false;
@@ -203,32 +209,25 @@ static bool may_succeed_later(const struct cluster *c, unsigned g)
     return is_held && !serving_lease_is_hopeless(&c->leases->terms, lease) && awaits_holder(c, g);
 }
 
-bool failover_give_up(struct cluster *c, unsigned g, enum serving_lease_advice advice)
+void failover_review(struct cluster *c, unsigned g, enum serving_lease_advice advice)
 {
     struct serving_lease *lease = &c->granules[g].lease;
-    struct failover *failover;
-    int64_t since_us;
+    struct failover *failover = &c->granules[g].failover;
+    struct claim *claim = &failover->claim;
 
-    if (!lease_is_takeover(lease))
-        return false;
-    CHECK(!lease_runs(lease)); /* after a withdrawal, the voters vouch for the former holder again */
-    failover = &c->granules[g].failover;
+    CHECK(lease->state == LEASE_ASKS_WITH_REPLICA); /* after a withdrawal, the voters vouch for the holder */
     if (!leases_reach_most(c))
-        failover->claim_us = cluster_now(c);
-    if (advice == SERVING_LEASE_GO_ON && !have_passed(c, failover->claim_us, CLAIM_LASTS))
-        return false;
+        claim->since_us = cluster_now(c);
+    if (advice == SERVING_LEASE_GO_ON && waits(c, g, WAIT_TAKEOVER, after(c, claim->since_us, CLAIM_LASTS)))
+        return;
     /* A holder that is back may fail again. */
-    if (failover->claim.is_transfer ||
-        (cluster_life(c, &failover->claim.dead) != HOLDER_LIVES && !may_succeed_later(c, g)))
-        *(failover->claim.has_replica ? &failover->refused : &failover->refused_offer) = lease->copied;
-    since_us = failover->claim.has_replica ? failover->claim_us
-                                           : 1; /* the others have had their turn before an offer */
-    c->granules[g].released = failover->withdrawn = lease->data_epoch;
+    if (claim->is_transfer || (cluster_life(c, &claim->dead) != HOLDER_LIVES && !may_succeed_later(c, g)))
+        *(claim->has_replica ? &failover->refused : &failover->refused_offer) = lease->copied;
+    failover->withdrawn = lease->data_epoch;
     failover->withdraws_us = cluster_now(c) + WITHDRAWAL_LEASES * c->options.lease_us;
-    serving_lease_drop(lease);
-    lease->since_us = since_us;
+    granule_release(&c->granules[g]);
+    lease->since_us = claim->has_replica ? claim->since_us : 1; /* an offer comes after the others' turn */
     leases_soon(c);
-    return true;
 }
 
 void failover_won(struct cluster *c, unsigned g)
@@ -476,10 +475,10 @@ static bool note_absence(struct cluster *c, unsigned g)
     struct failover *failover = &c->granules[g].failover;
 
     if (c->state.view->holder[g] != NOBODY || !is_dead(c, &holders_at(c->table, g)->holder))
-        failover->missing_us = 0;
-    else if (failover->missing_us == 0 || !c->leases->has_quorum) /* this node may be the absent one */
-        failover->missing_us = cluster_now(c);
-    return (awaits_holder(c, g) && have_passed(c, failover->missing_us, CLAIM_LASTS)) ||
+        failover->holder_died_us = 0;
+    else if (failover->holder_died_us == 0 || !c->leases->has_quorum) /* this node may be the absent one */
+        failover->holder_died_us = cluster_now(c);
+    return (awaits_holder(c, g) && have_passed(c, failover->holder_died_us, CLAIM_LASTS)) ||
            (c->granules[g].pull == PULL_AWAITS_OFFER &&
             have_passed(c, c->granules[g].donor_died_us, CLAIM_LASTS));
 }

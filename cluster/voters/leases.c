@@ -295,7 +295,8 @@ static bool claim_saved(struct cluster *c, unsigned g, int64_t now)
     struct leases *l = c->leases;
     struct serving_lease *lease = &c->granules[g].lease;
 
-    if (serving_lease_is_hopeless(&l->terms, lease) || now >= leases_held_until_us(c)) {
+    if (serving_lease_is_hopeless(&l->terms, lease) ||
+        !granule_waits(&c->granules[g], WAIT_VOTERS, leases_held_until_us(c), now)) {
         serving_lease_enter(lease, LEASE_ASKS_WITH_ITEMS);
         return false;
     }
@@ -304,51 +305,72 @@ static bool claim_saved(struct cluster *c, unsigned g, int64_t now)
     return true;
 }
 
-/* Asks for this granule, drops it, or begins to serve it, depending on whether this node should have it and
- * on what the voters have answered. */
+/* If a donor has not answered for a lease, its items are given up. */
+static void begin_to_ask(struct cluster *c, unsigned g, int64_t now)
+{
+    struct granule *granule = &c->granules[g];
+
+    if (granule->lease.since_us == 0)
+        granule->lease.since_us = now;
+    if (failover_decide(c, g))
+        return;
+    if (leases_donor(c, g)->boots == 0 ||
+        !granule_waits(granule, WAIT_DATA_EPOCH, granule->lease.since_us + c->options.lease_us, now))
+        leases_begin_empty(c, g);
+}
+
+static void review_answers(struct cluster *c, unsigned g, int64_t now)
+{
+    struct granule *granule = &c->granules[g];
+    enum serving_lease_advice advice = SERVING_LEASE_GO_ON;
+
+    if (wait_for_voters(c, g, now))
+        return;
+    if (now >= granule->backoff_us)
+        advice = serving_lease_advice(&c->leases->terms, &granule->lease, now);
+    if (granule->lease.state == LEASE_ASKS_WITH_REPLICA) {
+        failover_review(c, g, advice);
+    } else if (advice == SERVING_LEASE_BEGIN) {
+        leases_begin_empty(c, g);
+    } else if (advice == SERVING_LEASE_RELEASE) {
+        granule->released = serving_lease_release(&granule->lease);
+        granule->backoff_us = now + cluster_jitter(c, c->options.lease_us / 2);
+    }
+}
+
+static bool is_wanted(const struct cluster *c, unsigned g, bool calm)
+{
+    if (lease_runs(&c->granules[g].lease))
+        return !c->left || c->dirty;
+    /* The voters may already have granted this node's claim as a standby, even if the holder is back. */
+    return claims_wants(c, g, calm) || (c->granules[g].lease.state == LEASE_ASKS_WITH_REPLICA && !c->left);
+}
+
+/* Makes those transitions of the serving lease that depend on the time or on other nodes (states.def). */
 static void review(struct cluster *c, unsigned g, bool calm, int64_t now)
 {
-    struct leases *l = c->leases;
     struct serving_lease *lease = &c->granules[g].lease;
-    enum serving_lease_advice advice;
 
     /* The items of this node will be saved, or come from a file and wait until it knows the others. */
-    if ((c->left && l->will_save) || (c->granules[g].lease.state == LEASE_ASKS_WITH_FILE && !c->learned))
+    if ((c->left && c->leases->will_save) || (lease->state == LEASE_ASKS_WITH_FILE && !c->learned))
         return;
-    if (lease_runs(lease) && !(c->left && !c->dirty)) {
+    if (!is_wanted(c, g, calm)) {
+        granule_release(&c->granules[g]);
+        return;
+    }
+    switch (lease->state) {
+    case LEASE_IDLE: begin_to_ask(c, g, now); return;
+    case LEASE_ASKS_WITH_FILE:
+        if (!claim_saved(c, g, now))
+            review_answers(c, g, now);
+        return;
+    case LEASE_ASKS_EMPTY:
+    case LEASE_ASKS_WITH_ITEMS:
+    case LEASE_ASKS_WITH_REPLICA: review_answers(c, g, now); return;
+    case LEASE_TAKEN_OVER:
+    case LEASE_SERVING:
         if (manifest_must_outbid(c, g, now))
-            serving_lease_raise_epoch(&l->terms, lease);
-        return;
-    }
-    /* The voters may already have granted this node's claim as a standby, even if the holder is back. */
-    if (!claims_wants(c, g, calm) && (!lease_is_takeover(lease) || c->left)) {
-        c->granules[g].released = lease->data_epoch;
-        serving_lease_drop(lease);
-        return;
-    }
-    if (lease->state == LEASE_IDLE) {
-        lease->since_us = lease->since_us > 0 ? lease->since_us : now;
-        if (failover_decide(c, g))
-            return;
-        /* If the previous holder has not answered for so long, its items are given up. */
-        if (leases_donor(c, g)->boots == 0 || now - lease->since_us >= c->options.lease_us)
-            leases_begin_empty(c, g);
-        return;
-    }
-    if ((c->granules[g].lease.state == LEASE_ASKS_WITH_FILE && claim_saved(c, g, now)) ||
-        wait_for_voters(c, g, now))
-        return;
-    advice =
-        now < c->granules[g].backoff_us ? SERVING_LEASE_GO_ON : serving_lease_advice(&l->terms, lease, now);
-    if (failover_give_up(c, g, advice))
-        return;
-    switch (advice) {
-    case SERVING_LEASE_GO_ON:
-    case SERVING_LEASE_RAISE_EPOCH: return;
-    case SERVING_LEASE_BEGIN: leases_begin_empty(c, g); return;
-    case SERVING_LEASE_RELEASE:
-        c->granules[g].released = serving_lease_release(lease);
-        c->granules[g].backoff_us = now + cluster_jitter(c, c->options.lease_us / 2);
+            serving_lease_raise_epoch(&c->leases->terms, lease);
         return;
     }
 }
@@ -358,10 +380,13 @@ static void review(struct cluster *c, unsigned g, bool calm, int64_t now)
 static void round_of_questions(struct cluster *c, int64_t now)
 {
     struct leases *l = c->leases;
-    bool calm = claims_are_calm(c, now), urgent = failover_round(c), news = false;
+    bool calm = claims_are_calm(c, now), urgent, news = false;
     unsigned rest;
     int64_t pause_us;
 
+    for (unsigned g = 0; g < granules_of(c); g++)
+        c->granules[g].wait_us = 0;
+    urgent = failover_round(c);
     wait_note_quorum(c, now);
     failover_raise_epochs(c);
     urgent = urgent || l->must_raise_epochs;

@@ -279,8 +279,8 @@ bool manifest_must_outbid(struct cluster *, unsigned granule, int64_t now_us);
 /* For a granule that this node wants and does not ask for yet: claims it with the items of a dead node, or
  * lets other nodes go first. Returns false if neither applies. */
 bool failover_decide(struct cluster *, unsigned granule);
-/* Ends such a claim if the voters do not accept it, and then returns true. */
-bool failover_give_up(struct cluster *, unsigned granule, enum serving_lease_advice);
+/* Ends such a claim if the voters do not accept it. */
+void failover_review(struct cluster *, unsigned granule, enum serving_lease_advice);
 /* The voters have accepted it. */
 void failover_won(struct cluster *, unsigned granule);
 /* Like serving_lease_receive(), for the answer of a living donor. */

@@ -22,10 +22,8 @@ void leases_given(struct cluster *c, unsigned g)
         return;
     /* The wait for the data epoch begins now, even if this node has wanted the granule before. */
     c->granules[g].lease.since_us = 0;
-    if (c->granules[g].lease.state == LEASE_IDLE)
-        return;
-    c->granules[g].released = c->granules[g].lease.data_epoch;
-    serving_lease_drop(&c->granules[g].lease);
+    if (c->granules[g].lease.state != LEASE_IDLE)
+        granule_release(&c->granules[g]);
 }
 
 /* If this node needs leases, it pulls no items before it knows their data epoch, so `pull` still has the

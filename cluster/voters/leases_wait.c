@@ -90,14 +90,15 @@ static bool is_undecided(const struct cluster *c, unsigned g, int64_t now)
 
 /* A standby that serves a part of a replica must get the rest, too. A majority of the voters keeps the holder
  * out meanwhile (rule 8 of voter.h). */
-static bool completes_takeover(const struct cluster *c, unsigned g, int64_t now)
+static bool completes_takeover(struct cluster *c, unsigned g, int64_t now)
 {
     const struct leases *l = c->leases;
 
     return lease_is_takeover(&c->granules[g].lease) && c->granules[g].failover.claim.has_replica &&
            holder_equals(&c->granules[g].failover.claim.dead, &l->succeeded) &&
-           now - l->succeeded_us < TAKEOVER_LEASES * c->options.lease_us &&
-           !serving_lease_is_hopeless(&l->terms, &c->granules[g].lease);
+           !serving_lease_is_hopeless(&l->terms, &c->granules[g].lease) &&
+           granule_waits(&c->granules[g], WAIT_VOTERS,
+                         l->succeeded_us + TAKEOVER_LEASES * c->options.lease_us, now);
 }
 
 /* Without a quorum, this node asks for nothing and keeps no other node waiting (whose_turn()). So that time
@@ -113,10 +114,10 @@ bool wait_for_voters(struct cluster *c, unsigned g, int64_t now)
         return false;
     if (lease->undecided_us == 0 || (l->had_most && !l->has_quorum))
         lease->undecided_us = now;
-    if (now - lease->undecided_us >= max_wait_us(c))
+    if (!granule_waits(&c->granules[g], WAIT_VOTERS, lease->undecided_us + max_wait_us(c), now))
         return false;
     if (lease_is_takeover(lease))
-        c->granules[g].failover.claim_us = now;
+        c->granules[g].failover.claim.since_us = now;
     return true;
 }
 

@@ -67,7 +67,9 @@ struct serving_lease {
     struct data_epoch former;
     /* Number of leases so far. A reply is valid only under the lease in which its request was executed. */
     uint32_t count;
-    int64_t since_us;     /* when the first voter granted this epoch or refused it for ever; 0: none has */
+    /* When the first voter granted this epoch or refused it for ever. In LEASE_IDLE: since when the caller
+     * wants the granule. 0: not yet. */
+    int64_t since_us;
     int64_t bridge_us;    /* the end of the lease that the voters of the previous record have granted */
     int64_t undecided_us; /* since when the caller waits for absent voters (leases_wait.c); 0: it does not */
     struct serving_lease_word words[VOTERS_MAX];

@@ -394,7 +394,7 @@ static void a_recipient_waits_for_the_data_epoch_after_a_failed_claim(void **sta
         assert_true(us < 5 * FLEET_SECOND);
         for (unsigned g = 0; g < GRANULES_MIN; g++) {
             if (!lease_runs(serving_lease_at(f, 0, g)))
-                recipient->granules[g].lease.since_us = 1; /* like failover_give_up() */
+                recipient->granules[g].lease.since_us = 1; /* like failover_review() */
         }
         fleet_run(f, 50);
     }
