@@ -634,9 +634,10 @@ head_of()
 # ---- herds and origins ----
 
 @test "a request for several keys waits at any node until other clients have stored them" {
-    serve_cluster --cluster-forward-timeout 5000 --herd-protect 'page:* park 600000 lease 600000 reload off'
+    serve_cluster --cluster-forward-timeout 5000 --herd-protect 'page:* park 600000 lease 600000' --lease-max-ms 600000
     local i
     exec 5<>"/dev/tcp/127.0.0.1/$PORT"
+    load_begins
     for i in $(keys page: 9); do
         printf 'GET %s\r\n' "$i" >&5
         is '$-1' one_line
@@ -650,7 +651,9 @@ head_of()
     done
     PORT=${PORTS[1]} eventually some_wait 1
     PORT=${PORTS[2]} eventually some_wait 3
-    sleep 5.2 # longer than cluster-forward-timeout
+    sleep 5.2 3>&- & # longer than cluster-forward-timeout
+    outlast_burst
+    wait $!
     for i in $(keys page: 9); do
         printf 'SET %s v%s\r\n' "$i" "$i" >&5
         is +OK one_line

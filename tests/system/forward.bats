@@ -574,7 +574,7 @@ parked_are()
 
 # If a key has moved since the miss, its value may be old. So Corral refuses it, and the next client loads the key.
 @test "clients that wait for a key get its value, or load it themselves if the key has moved" {
-    rules=(--herd-protect 'page:* park 600000 lease 600000 reload off' --lease-max-ms 600000)
+    rules=(--herd-protect 'page:* park 600000 lease 600000' --lease-max-ms 600000)
     start_cluster 2 "${rules[@]}"
     exec 7<>"/dev/tcp/127.0.0.1/${PORTS[0]}"
     printf 'GET page:%d\r\n' {1..20} >&7
@@ -591,8 +591,10 @@ parked_are()
     printf 'SET page:%d value\r\n' {1..20} >&7
     stored=$(lines 7 20 | grep -c OK)
     eventually parked_are 0
-    eventually is_told value "$stored"
-    eventually is_told '' $((20 - stored))
+    eventually is_told '.*' 20
+    reloads=$(($(info_at 0 herd_reloads) + $(info_at 1 herd_reloads) + $(info_at 2 herd_reloads)))
+    is_told value $((stored - reloads))
+    is_told '' $((20 - stored + reloads))
 }
 
 @test "a long reply is complete before the reply of another node to a later request follows" {

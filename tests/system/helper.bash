@@ -673,3 +673,8 @@ sanitized()
 {
     grep -q -e __asan_init -e __tsan_init "$CORRAL_BIN/corrald"
 }
+
+# Readers that come in the first tenth of a load are a burst, and none of them reloads the key. Call load_begins before
+# the first miss. When all readers wait, outlast_burst lets the load take long enough, however slow the machine is.
+load_begins() { LOAD_BEGAN_US=${EPOCHREALTIME/[.,]/}; }
+outlast_burst() { sleep "$(((${EPOCHREALTIME/[.,]/} - LOAD_BEGAN_US) * 9))e-6"; }

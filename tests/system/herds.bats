@@ -120,12 +120,13 @@ said()
 }
 
 @test "redis and memcached clients wait until the first client has stored the value" {
-    start_node --herd-protect 'page:* park 600000 lease 600000 reload off'
+    start_node --herd-protect 'page:* park 600000 lease 600000' --lease-max-ms 600000
     is '(nil)' cli --no-raw GET page:1 # this connection ends, so its lease ends, too
     mkfifo "$BATS_TEST_TMPDIR/first"
     cli <"$BATS_TEST_TMPDIR/first" >"$BATS_TEST_TMPDIR/first.out" 3>&- &
     STARTED+=("$!")
     exec 9>"$BATS_TEST_TMPDIR/first"
+    load_begins
     echo 'GET page:1' >&9
     eventually ledger_is herd_fetches 2
     ask_later "$BATS_TEST_TMPDIR/second" GET page:1
@@ -136,6 +137,7 @@ said()
     STARTED+=("$!")
     eventually is 1 info hung_up_clients
     is 2 ledger herd_parked_now
+    outlast_burst
     echo 'SET page:1 hello' >&9
     eventually answered "$BATS_TEST_TMPDIR/second"
     eventually said "$BATS_TEST_TMPDIR/third" $'VALUE page:1 0 5\nhello\nEND'
@@ -215,12 +217,14 @@ stat()
 }
 
 @test "gat and get of two keys change and count nothing while they wait for the second key" {
-    start_node --herd-protect 'page:* park 600000 lease 600000 reload off'
+    start_node --herd-protect 'page:* park 600000 lease 600000' --lease-max-ms 600000
     cli SET page:a A EX 1000
     memcache 'stats detail on'
+    load_begins
     hold_page_b
     ask_memcached_later "$BATS_TEST_TMPDIR/gat" 'gat 5000 page:a page:b'
     eventually ledger_is herd_parked_now 1
+    outlast_burst
     [ "$(cli TTL page:a)" -le 1000 ]
     [ "$(stat cmd_touch)" = 0 ]
     fill_page_b
@@ -229,10 +233,12 @@ stat()
     [ "$(stat touch_hits)" = 2 ]
 
     memcache 'delete page:b'
+    load_begins
     printf 'get page:b\r\n' >&8
     eventually ledger_is herd_fetches 2
     ask_memcached_later "$BATS_TEST_TMPDIR/get" 'get page:a page:b'
     eventually ledger_is herd_parked_now 1
+    outlast_burst
     fill_page_b
     eventually said "$BATS_TEST_TMPDIR/get" $'VALUE page:a 0 1\nA\nVALUE page:b 0 1\nB\nEND'
     # Three clients have read both keys once. The client with the lease has also read page:b twice.
@@ -242,17 +248,19 @@ stat()
 }
 
 @test "an expired value counts once, even if its request had to wait for another key" {
-    start_node --herd-protect 'page:* park 600000 grace 600000 lease 600000 reload off'
+    start_node --herd-protect 'page:* park 600000 grace 600000 lease 600000' --lease-max-ms 600000
     cli SET page:a A PX 1
     eventually is 0 cli EXISTS page:a
     exec 7<>"/dev/tcp/127.0.0.1/$PORT"
     printf 'GET page:a\r\n' >&7
     eventually ledger_is herd_fetches 1
     exec 8<>"/dev/tcp/127.0.0.1/$PORT"
+    load_begins
     printf 'GET page:b\r\n' >&8
     eventually ledger_is herd_fetches 2
     ask_later "$BATS_TEST_TMPDIR/mget" MGET page:a page:b
     eventually ledger_is herd_parked_now 1
+    outlast_burst
     [ "$(ledger herd_stale_served)" = 0 ]
     printf 'SET page:b B\r\n' >&8
     eventually said "$BATS_TEST_TMPDIR/mget" $'A\nB'
@@ -315,12 +323,13 @@ blocked_is()
 # The leases last a minute, so that none of them ends before its query, even on a busy machine.
 @test "clients never send more queries at the same time than the word fetches allows" {
     # The second rule never matches a key, because the first one does.
-    start_node --threads 2 --herd-protect 'item:* park 60000 lease 60000 fetches 7 reload off; item:* park 5'
+    start_node --threads 2 --herd-protect 'item:* park 60000 lease 60000 fetches 7; item:* park 5'
     run /usr/bin/python3 "$BATS_TEST_DIRNAME/herds/crowd.py" --redis "$PORT" --memcached "$MC_PORT" --clients 60 --keys 150 \
         --fetch-ms 50 # long enough to reach the limit
     echo "$output"
-    [[ $output == "most_at_once=7 fetches=150 "* ]]
-    cli INFO herd | grep '^herd_rule0:.*fetches=150,.*fetches_now=0,fetches_limit=7,'
+    fetches=$((150 + $(ledger herd_reloads)))
+    [[ $output == "most_at_once=7 fetches=$fetches "* && $fetches -le 300 ]]
+    cli INFO herd | grep "^herd_rule0:.*fetches=$fetches,.*fetches_now=0,fetches_limit=7,"
 }
 
 @test "if the limit of fetches is reached, readers get TRYAGAIN or the old value" {

@@ -140,7 +140,7 @@ LONG_WAITS='few:* fetches 3 park 100000 lease 100000; * park 100000 lease 100000
 
 @test "with a rule, MGET in a pipeline waits for keys of other nodes, whatever requests came before" {
     wait_for_nodes
-    start_cluster 3 --herd-protect "$LONG_WAITS reload off"
+    start_cluster 3 --herd-protect "$LONG_WAITS"
     scene mget_after_single_reads "${PORTS[0]}"
 }
 

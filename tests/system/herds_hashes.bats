@@ -39,8 +39,9 @@ hears()
 }
 
 @test "one client loads a missing hash, and HGETALL, HMGET, HGET and scripts wait for it" {
-    start_node --herd-protect 'page:* park 600000 lease 600000 reload off'
+    start_node --herd-protect 'page:* park 600000 lease 600000' --lease-max-ms 600000
     for fd in 5 6 7 8 9; do connect $fd; done
+    load_begins
     say 5 'HMGET page:1 a b'
     hears 5 '*2' '$-1' '$-1'
     say 6 'HGETALL page:1'
@@ -48,6 +49,7 @@ hears()
     say 8 'HGET page:1 a'
     say 9 "EVAL \"pcall(redis.call,'HGET',KEYS[1],'a') return redis.pcall('HGET',KEYS[1],'a')\" 1 page:1"
     eventually ledger_is herd_parked_now 4
+    outlast_burst
     say 5 MULTI 'HSET page:1 a 1 b 2' 'EXPIRE page:1 100' EXEC
     hears 5 +OK +QUEUED +QUEUED '*2' :2 :1
     hears 6 '*4' '$1' a '$1' 1 '$1' b '$1' 2
@@ -64,13 +66,15 @@ hears()
 }
 
 @test "a script can get the miss, and can store the value" {
-    start_node --herd-protect 'page:* park 600000 lease 600000 reload off'
+    start_node --herd-protect 'page:* park 600000 lease 600000' --lease-max-ms 600000
     for fd in 5 6 7; do connect $fd; done
+    load_begins
     say 5 "EVAL \"return redis.call('HGETALL',KEYS[1])\" 1 page:1"
     hears 5 '*0'
     say 6 'HGET page:1 a'
     say 7 "EVAL \"return redis.call('MGET',KEYS[1],KEYS[2])\" 2 other page:1"
     eventually ledger_is herd_parked_now 2
+    outlast_burst
     say 5 "EVAL \"redis.call('HSET',KEYS[1],'a',ARGV[1]) return redis.call('EXPIRE',KEYS[1],100)\" 1 page:1 x"
     hears 5 :1
     hears 6 '$1' x
@@ -162,9 +166,10 @@ hears()
 @test "readers of a hash wait for its value at all nodes of a cluster" {
     local i
 
-    start_cluster 3 --cluster-drain-timeout 0 --herd-protect 'page:* park 600000 lease 600000 reload off' \
+    start_cluster 3 --cluster-drain-timeout 0 --herd-protect 'page:* park 600000 lease 600000' --lease-max-ms 600000 \
         --cluster-forward-timeout 60000 --cluster-hold-ms 60000
     for i in 0 1 2; do connect $((5 + i)) "${PORTS[i]}"; done
+    load_begins
     say 5 'HGETALL page:1'
     hears 5 '*0'
     say 6 'HMGET page:1 a'
@@ -174,6 +179,7 @@ hears()
         [ "$(for i in 0 1 2; do info_at "$i" herd_parked_now; done | awk '{ n += $1 } END { print n }')" = "$1" ]
     }
     eventually waits_anywhere 2
+    outlast_burst
     say 5 MULTI 'HSET page:1 a 1' 'EXPIRE page:1 100' EXEC
     hears 5 +OK +QUEUED +QUEUED '*2' :1 :1
     hears 6 '*1' '$1' 1

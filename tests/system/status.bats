@@ -12,10 +12,10 @@ status_has() { corral status | grep -E -- "$1"; }
 # json_has EXPRESSION [OPTION...]: s is the output of corral status --json.
 json_has() { corral status --json "${@:2}" | python3 -c "import json, sys; s = json.load(sys.stdin); assert $1, s"; }
 herd() { "$CORRAL_BIN/corral-load" herd --port "$PORT" --clients 10 --keys 1 --reads 1 --key-prefix page:; }
-PATIENT=(--herd-protect 'page:* park 30000 lease 30000 reload off' --lease-max-ms 30000)
+PATIENT=(--herd-protect 'page:* park 30000 lease 30000' --lease-max-ms 30000)
 
 # Prints the number of avoided queries, as the clients have counted them.
-avoided_by_herd() { herd | sed -n '1s/^10 clients read 1 key: 1 database query, \([0-9]\) avoided\. p99 latency .*/\1/p'; }
+avoided_by_herd() { herd | sed -n '1s/^10 clients read 1 key: [12] database quer[a-z]*, \([0-9]\) avoided\. p99 latency .*/\1/p'; }
 
 start_with_sessions()
 {
@@ -42,7 +42,7 @@ start_with_sessions()
 @test "corral status counts the avoided queries of a single node" {
     start_node "${PATIENT[@]}"
     avoided=$(avoided_by_herd)
-    status_has "^queries +$avoided avoided by stampede protection, 1 let through$"
+    status_has "^queries +$avoided avoided by stampede protection, $((1 + $(info herd_reloads))) let through$"
 }
 
 # bats test_tags=extended
@@ -51,7 +51,8 @@ start_with_sessions()
     needs chromium
     start_with_sessions --http-port "$HTTP_PORT"
     herd
-    browser 'Totals of 3 nodes' '300 kept keys and 300 replicas' 'policy allkeys-adaptive' '1 let through'
+    browser 'Totals of 3 nodes' '300 kept keys and 300 replicas' 'policy allkeys-adaptive' \
+        "$((1 + $(info_at 0 herd_reloads) + $(info_at 1 herd_reloads) + $(info_at 2 herd_reloads))) let through"
     is OK at 0 CONFIG SET maxmemory-policy allkeys-arc
     kill -KILL "${PIDS[1]}"
     browser "DEGRADED: 127.0.0.1:${PORTS[1]} is down" 'The eviction policies differ'

@@ -33,12 +33,14 @@ waits()
 }
 
 @test "CORRAL TRACE shows that a read waits for the client that loads the value" {
-    start_node --herd-protect '* park 60000 reload off'
+    start_node --herd-protect '* park 60000' --lease-max-ms 600000
     exec 7<>"/dev/tcp/127.0.0.1/$PORT"
+    load_begins
     printf 'GET user:1\r\n' >&7
     is '$-1' lines 7 1
     trace GET user:1 >"$BATS_TEST_TMPDIR/way" 3>&- &
     eventually is a-fill waits
+    outlast_burst
     printf 'SET user:1 hello EX 100\r\n' >&7
     is +OK lines 7 1
     wait $!

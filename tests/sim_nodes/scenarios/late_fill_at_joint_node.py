@@ -4,7 +4,7 @@ import itertools
 from machine import sleep
 from scenarios.common.loads import Load, each
 
-SETUP = {"workers": 2, "options": {"herd-protect": "page_awaited* reload off; page*"}}
+SETUP = {"workers": 2, "options": {"herd-protect": "page*"}}
 WAYS = [("plain", "MULTI"), ("multi-key", "script"), ("script", "plain"), ("script", "MULTI")]
 
 
@@ -39,8 +39,10 @@ def readers_wait(s, home, entry):
     sleep(0.02)
     s.ask(entry, "EVAL", "return 1", 2, *load.keys)
     sleep(0.02)
+    last_read = s.meanwhile(lambda: s.ask(entry, "GET", load.key))
+    sleep(0.02)
     load.finish()
-    assert read() == "row", entry
+    assert (read(), last_read()) == ("row", None), entry  # the last one reloads
 
 
 def play(s):

@@ -441,17 +441,18 @@ def mget_after_single_reads(port, _):
     """With a rule, MGET waits for other clients' values even if a request is behind it. A single GET gives way in more
     cases, and its calls to other nodes must not pass this on to later ones."""
     loader, readers = Redis(port), [Redis(port) for _ in SPREAD]
+    writer = Redis(port)  # its values need no reload, so a miss shows that a reader has not waited
     for i in SPREAD:
         singles, keys = ([f"{name}:{i}-{n}" for n in SPREAD] for name in ("earlier", "later"))
         assert [loader.ask(f"GET {key}") for key in singles + keys] == [None] * 2 * len(SPREAD)
         for reader, key in zip(readers, singles):
             reader.send(f"GET {key}")
         time.sleep(0.05)  # if the readers are late, they do not wait, and the scene only proves less
-        loader.ask("MSET " + " ".join(f"{key} value" for key in singles))
+        writer.ask("MSET " + " ".join(f"{key} value" for key in singles))
         assert [reader.hear() for reader in readers] == ["value"] * len(SPREAD)
         readers[0].send("MGET " + " ".join(keys), "PING")
         time.sleep(0.05)
-        loader.ask("MSET " + " ".join(f"{key} value" for key in keys))
+        writer.ask("MSET " + " ".join(f"{key} value" for key in keys))
         assert hear_all(readers[0], len(SPREAD)) == ["value"] * len(SPREAD), i
         assert readers[0].hear() == "+PONG"
     return True

@@ -38,5 +38,5 @@ for node in nodes:  # when this is answered, the node has received all earlier n
 for count, reader in enumerate(readers, 1):
     reader.close()
     until(f"reader {count} is counted", lambda: total("disconnected") == count)
-loader("SET", "page:1", "value")
+nodes[0]("SET", "page:1", "value")  # a writer's value needs no reload
 assert b"value" in patient.recv(100)

@@ -1,5 +1,5 @@
 /* test_herd_mixed.c - a thousand clients of all protocols read the same missing key. Some know leases, and a
- * herd-protect rule protects the others. One client loads the key.
+ * herd-protect rule protects the others. One client loads the key, and the last plain reader may reload it.
  *
  * Each client behaves like a program that needs the value: it reads the key, loads and stores it if it has
  * to, and tries again if another client is loading it.
@@ -51,7 +51,7 @@ static struct spawned node;
 static int text_port;
 static struct client crowd[CROWD];
 static int arrivals = -1; /* epoll: poll() would look at all connections again for each few replies */
-static unsigned fetches, done, deaths_wanted;
+static unsigned fetches, reloads, stores, done, deaths_wanted;
 static const char *key;
 
 static int64_t now_ms(void)
@@ -102,6 +102,7 @@ static void store(struct client *c)
         say(c, "lease-set %s %llu 0 100 5\r\nvalue\r\n", key, (unsigned long long)c->token);
         break;
     }
+    stores++;
     c->doing = STORING;
 }
 
@@ -181,7 +182,10 @@ static void heard(struct client *c)
                (c->kind != GETLEASE || strstr(c->reply, "live") != NULL)) {
         finish(c, DONE);
     } else if (is_sent(c)) {
-        fetches++;
+        if (stores > 0 && reloads == 0 && (c->kind == PLAIN_GET || c->kind == TEXT_GET))
+            reloads++;
+        else
+            fetches++;
         c->doing = FETCHING;
         c->until = now_ms() + FETCH_MS;
         if (fetches <= deaths_wanted)
@@ -212,7 +216,7 @@ static void gather(const char *name)
                                       PLAIN_GET, GETLEASE, TEXT_GET, LEASE_GET};
 
     key = name;
-    fetches = done = 0;
+    fetches = reloads = stores = done = 0;
     arrivals = epoll_create1(EPOLL_CLOEXEC);
     assert_true(arrivals >= 0);
     for (unsigned i = 0; i < CROWD; i++) {
@@ -341,8 +345,7 @@ static int start(void **state)
         if (port != text_port &&
             spawn_start(&node,
                         (char *[]){path, "--port", ports[1], "--memcache-port", ports[0], "--threads", "2",
-                                   "--herd-protect",
-                                   "h:* reload off park " TEXT(PARK_MS) " lease " TEXT(LEASE_MS),
+                                   "--herd-protect", "h:* park " TEXT(PARK_MS) " lease " TEXT(LEASE_MS),
                                    "--lease-default-ms", TEXT(LEASE_MS), "--lease-min-ms", TEXT(LEASE_MS),
                                    "--lease-max-ms", TEXT(LEASE_MS), NULL},
                         port, "/dev/null")) {
