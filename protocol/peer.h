@@ -81,8 +81,10 @@ enum {
 /* Two bits of the asker say which library the client uses, if this matters for how long a read may wait;
  * server/herd/max_wait.c. */
 #define PEER_ASKER_LIBRARY_SHIFT 60
+/* Four bits have a hash of the client's address, or 0; server/herd/loads/addresses.h. */
+enum { PEER_ASKER_ADDRESS_SHIFT = 56, PEER_ADDRESS_HASHES = 16 };
 /* All bits of an asker that are not the client's number. */
-#define PEER_ASKER_FLAGS (UINT64_MAX << PEER_ASKER_LIBRARY_SHIFT)
+#define PEER_ASKER_FLAGS (UINT64_MAX << PEER_ASKER_ADDRESS_SHIFT)
 
 enum peer_kind {
 #define MESSAGE(name, kind, ...) PEER_##name = (kind),

@@ -46,12 +46,14 @@ class SimulatedClient:
         self.writer_store = STORES[store](options.nx, "DEL" if is_redis else options.delete)
         self.ports = server.memcached_ports if store == "memcached" else server.ports
         self.parse = parse_memcached if store == "memcached" else parse_resp
+        self.machines = 1 if is_redis else 250  # Redis's protected mode accepts only 127.0.0.1
         self.singleflight = Singleflight()
         self.links = [self.new_link(process) for process in range(options.processes)]
         self.idle_by_node = [self.links[node::case.nodes] for node in range(case.nodes)]  # only for threads
 
     def connect(self, process: int) -> Connection:
-        return Connection(self.loop, self.ports[process % len(self.ports)], self.parse)
+        source = f"127.0.0.{1 + process % self.machines}"
+        return Connection(self.loop, self.ports[process % len(self.ports)], self.parse, source)
 
     def new_link(self, process: int) -> Link:
         if self.shape in ("pool", "fifo"):

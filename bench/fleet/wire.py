@@ -48,8 +48,9 @@ class Link:
 
 
 class Connection(Link):
-    def __init__(self, loop: Loop, port: int, parse: Parser) -> None:
+    def __init__(self, loop: Loop, port: int, parse: Parser, source: str = "127.0.0.1") -> None:
         sock = socket.socket()
+        sock.bind((source, 0))
         sock.connect(("127.0.0.1", port))
         sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.stream = Stream(loop, sock, parse, self.deliver)

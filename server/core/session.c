@@ -4,9 +4,23 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "protocol/peer.h"
 #include "server/access/users.h"
 
 #define LOOK(field) atomic_load_explicit(&s->field, memory_order_relaxed)
+
+/* Neighbouring addresses get different results, and all nodes get the same one. */
+static uint8_t hash_address(const char *address)
+{
+    const char *port = strrchr(address, ':');
+    unsigned hash = 0;
+
+    if (port == NULL)
+        return 0;
+    for (const char *at = address; at < port; at++)
+        hash = hash * 10 + (uint8_t)*at;
+    return (uint8_t)(1 + hash % (PEER_ADDRESS_HASHES - 1));
+}
 
 bool session_init(struct session *s, enum dialect dialect, int fd, const char *address,
                   const char *local_address, instant steady)
@@ -16,6 +30,7 @@ bool session_init(struct session *s, enum dialect dialect, int fd, const char *a
     atomic_init(&s->queued, -1);
     atomic_init(&s->redirect_shown, -1);
     atomic_init(&s->shown, address[0] == '/' ? SHOWN_UNIX : 0);
+    s->address_hash = hash_address(address);
     s->address = strdup(address);
     s->local_address = strdup(local_address);
     if (s->address != NULL && s->local_address != NULL)

@@ -148,6 +148,7 @@ struct session {
     bool binary;               /* uses memcached's binary protocol; only the session's worker reads this */
     bool asked_version;        /* the same client has asked for the version; see PEER_ASKER_VERSION */
     uint8_t library;           /* which client library this is, for herd/max_wait.c */
+    uint8_t address_hash;      /* without the port; see PEER_ADDRESS_HASHES */
     struct producer *producer; /* of the reply that is being sent, or NULL; owned */
     int resp;                  /* 2 or 3 */
     bool said_hello_2;         /* its last HELLO has asked for RESP2; command/appearance.h */

@@ -87,6 +87,14 @@ static bool set_pool(struct herd_rule *rule, struct slice value, unsigned number
     return refuse(why, number, "pool is auto or large, not '%.*s'", QUOTED(value));
 }
 
+static bool set_addresses(struct herd_rule *rule, struct slice value, unsigned number, char *why)
+{
+    rule->fixed_addresses = slice_is(value, "fixed");
+    if (rule->fixed_addresses || slice_is(value, "any"))
+        return true;
+    return refuse(why, number, "addresses is any or fixed, not '%.*s'", QUOTED(value));
+}
+
 static bool set_deletes(struct herd_rule *rule, struct slice value, unsigned number, char *why)
 {
     rule->soft_deletes = slice_is(value, "soft");
@@ -117,8 +125,9 @@ static setter *find_setter(struct slice name)
     static const struct {
         const char *name;
         setter *set;
-    } all[] = {{"early", set_early}, {"reload", set_reload},   {"lock", set_lock},
-               {"pool", set_pool},   {"deletes", set_deletes}, {"fetches", set_fetches}};
+    } all[] = {{"early", set_early},    {"reload", set_reload},       {"lock", set_lock},
+               {"pool", set_pool},      {"addresses", set_addresses}, {"deletes", set_deletes},
+               {"fetches", set_fetches}};
 
     for (size_t i = 0; i < sizeof all / sizeof *all; i++) {
         if (slice_is(name, all[i].name))
@@ -133,9 +142,10 @@ static bool set(struct herd_rule *rule, struct slice name, struct slice value, u
     setter *set_other = find_setter(name);
 
     if (s == NULL && set_other == NULL)
-        return refuse(why, number,
-                      "'%.*s' is none of park, lease, grace, early, reload, lock, pool, deletes and fetches",
-                      QUOTED(name));
+        return refuse(
+            why, number,
+            "'%.*s' is none of park, lease, grace, early, reload, lock, pool, addresses, deletes and fetches",
+            QUOTED(name));
     if (value.len == 0)
         return refuse(why, number, "'%.*s' needs a value", QUOTED(name));
     rule->names_park |= slice_is(name, "park");

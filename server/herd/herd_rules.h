@@ -1,7 +1,7 @@
 /* herd_rules.h - parses the option herd-protect. It says which ordinary keys are protected, and how.
  *
  *   <glob> [park <ms>] [lease <ms>] [grace <ms>] [early on|off] [reload on|off] [deletes hard|soft]
- *          [lock auto|own|none] [pool auto|large] [fetches <n>|auto]
+ *          [lock auto|own|none] [pool auto|large] [addresses any|fixed] [fetches <n>|auto]
  *
  * Rules are separated by ';', so a pattern contains neither ';' nor blanks. The first rule that matches a key
  * is used. The word `no` in place of a rule means that keys without a rule are not protected at all, and
@@ -31,10 +31,11 @@ struct herd_rule {
      * chosen. */
     enum { EARLY_OFF, EARLY_DEFAULT, EARLY_ON } early;
     enum { RULE_LOCK_AUTO, RULE_LOCK_OWN, RULE_LOCK_NONE } lock; /* see loads/own_lock.h */
-    bool names_park;   /* otherwise, clients with short timeouts wait less (max_wait.h) */
-    bool reloads;      /* see loads/reload.h */
-    bool soft_deletes; /* after a delete, readers get the old value while one of them loads the new one */
-    bool has_pool;     /* clients use pools with a connection for each thread; see loads/pools.h */
+    bool names_park;      /* otherwise, clients with short timeouts wait less (max_wait.h) */
+    bool reloads;         /* see loads/reload.h */
+    bool soft_deletes;    /* after a delete, readers get the old value while one of them loads the new one */
+    bool has_pool;        /* clients use pools with a connection for each thread; see loads/pools.h */
+    bool fixed_addresses; /* a value comes from the same address as its miss; see loads/addresses.h */
     struct tally *tally;
 };
 

@@ -117,6 +117,12 @@ static int64_t least_lease_ms(const struct herd_rule *rule, const struct fill_pr
     return least((int64_t)fill_profile->slowest_ms * 2, rule->park_ms * 3 / 4);
 }
 
+static uint8_t address_hash_of(const struct exec *x)
+{
+    return x->asked != NULL ? (x->asked->writer >> PEER_ASKER_ADDRESS_SHIFT) % PEER_ADDRESS_HASHES
+                            : x->session->address_hash;
+}
+
 static void apply_rule(const struct exec *x, const struct known *k, int64_t lease, struct fetching_by *by)
 {
     by->longest.ms = option_live(x->options, lease_max_ms);
@@ -127,7 +133,14 @@ static void apply_rule(const struct exec *x, const struct known *k, int64_t leas
     by->looks_twice |= by->lock == OWN_LOCK_REREADS;
     by->backs_off = k->rule->lease_ms == 0;
     by->expects_slow = !by->backs_off || k->rule->park_ms > PARK_SHORT_MS;
+    by->address = k->rule->fixed_addresses ? address_hash_of(x) : 0;
     by->late.ms = lease;
+    /* A read over the loader's connection may block the value, but not in a large pool. If loads may be slow
+     * and a crowd waits, this risk is worth a part of the wait. */
+    if (k->rule->has_pool)
+        by->for_itself = by->max_wait;
+    else if (by->expects_slow && waiters_count(x->server->herd->waiters, by->key, by->db) > 1)
+        by->for_itself.ms = least(by->max_wait.ms, PARK_SHORT_MS) / 2;
     /* LATE_UNKNOWN_MS is short in case the read blocks its own value, which a large pool rules out. */
     if (k->rule->has_pool && k->fill_profile.took_ms == 0 && by->max_wait.ms / 2 > by->brief.ms)
         by->brief.ms = by->max_wait.ms / 2;

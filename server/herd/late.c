@@ -233,8 +233,10 @@ enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, str
     }
     if (v.old && !v.refused && by.limited)
         store_edit_deleted(edit); /* so the value lives only briefly, see groups/age_limits.h */
-    if (accepts && how != PROTECT_CONDITIONAL && !(edit->found && state_exists(edit->state)) &&
-        may_be_loaded(h->fetching, &by, &v))
+    /* In a pool, a reload of single fields looks like a write, and could undo a real one. */
+    if (accepts && how != PROTECT_CONDITIONAL &&
+        !(by.partial && k.rule != NULL && (is_shared || v.reread || v.strayed)) &&
+        !(edit->found && state_exists(edit->state)) && may_be_loaded(h->fetching, &by, &v))
         v.spare += reload_choose(x, &edit->key, &k, &by, &v);
     /* Except in a pool, the holder of a lock has missed the key twice over this connection. */
     if (own && !miss.several &&
@@ -244,7 +246,7 @@ enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, str
         fill_profiles_note_sign(h->fill_profiles, k.prefix, &v, by.now);
     if (accepts)
         return PROTECT_IN_TIME;
-    if (v.old && is_shared && by.lock == OWN_LOCK_EXCLUDES)
+    if (v.old && (by.lock == OWN_LOCK_EXCLUDES || (by.lock == OWN_LOCK_REREADS && v.spare > 2)))
         advice_note(&h->advice, herd_name(edit), (struct advice_cause){.reason = ADVICE_LOCK});
     refuse(x, edit, &v, own);
     return v.late ? PROTECT_LATE : PROTECT_LATE_UNSAID;

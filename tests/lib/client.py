@@ -13,14 +13,14 @@ Self = TypeVar("Self", bound="Connection")
 
 
 class Connection:
-    def __init__(self, address: Address, timeout: float | None = TIMEOUT_S) -> None:
+    def __init__(self, address: Address, timeout: float | None = TIMEOUT_S, source: str | None = None) -> None:
         if isinstance(address, Path):
             self.socket = socket.socket(socket.AF_UNIX)
             self.socket.settimeout(timeout)
             self.socket.connect(str(address))
         else:
             self.socket = socket.create_connection(address if isinstance(address, tuple) else ("127.0.0.1", int(address)),
-                                                   timeout)
+                                                   timeout, (source, 0) if source else None)
             self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.file = io.BufferedReader(socket.SocketIO(self.socket, "rb"), 1 << 18)
 
@@ -50,8 +50,9 @@ class Client(Connection):
 
     An error reply raises ReplyError, even inside an array. With `raises=False`, it is returned in its place."""
 
-    def __init__(self, address: Address, timeout: float | None = TIMEOUT_S, *, text: bool = False, raises: bool = True) -> None:
-        super().__init__(address, timeout)
+    def __init__(self, address: Address, timeout: float | None = TIMEOUT_S, *, text: bool = False, raises: bool = True,
+                 source: str | None = None) -> None:
+        super().__init__(address, timeout, source)
         errors: list[ReplyError] = []
 
         def note_error(message: bytes) -> ReplyError:  # a method would form a cycle, which keeps a dropped client connected

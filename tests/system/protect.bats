@@ -74,10 +74,10 @@ start_with_file()
 @test "the list adds up all nodes, and warns of readers that time out at any of them" {
     needs python3
     start_cluster 3 --threads 1 --lease-max-ms 600000
-    corral protect 'page:*' --park 10m --lease 10m --reload off
+    corral protect 'page:*' --park 10m --lease 10m
     python3 "$BATS_TEST_DIRNAME/tool/impatient_readers.py" "$MC_PORT" "${PORTS[@]}"
     run -0 corral protect
-    grep -E '^ +1 +[0-9]+ +[0-9]+ +1 +0 +7  page:\* park 600000 lease 600000 reload off$' <<<"$output"
+    grep -E '^ +1 +[0-9]+ +[0-9]+ +1 +0 +7  page:\* park 600000 lease 600000$' <<<"$output"
     [[ $output == *'7 of 8 waiting readers have disconnected, probably after a timeout'* ]]
     corral status | grep -F "Name their timeout: corral protect --client-timeout <time> 'page:*'"
 
@@ -91,4 +91,12 @@ start_with_file()
     eventually is 1 info cluster_members_dead
     run -1 corral protect --remove 'b:*'
     [[ $output == *"127.0.0.1:${PORTS[2]} is down, and may return with its old rules"* ]]
+}
+
+@test "with fixed addresses, a pool may store a value while another machine's load is stale" {
+    needs python3
+    start_cluster 3 --threads 1
+    corral protect 'any:*' --park 0 --lease 10s --pool large
+    corral protect 'fixed:*' --park 0 --lease 10s --pool large --addresses fixed
+    python3 -B "$BATS_TEST_DIRNAME/herds/addresses.py" "${PORTS[@]}"
 }

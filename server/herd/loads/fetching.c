@@ -195,6 +195,9 @@ static void forget_lost(struct fetching *f, struct row *r, const struct fetching
 
         if (!r->copies || r->reloads) /* the load may only be slow, and nothing else may show its miss */
             leave_to_forgotten(f, r, after(by->now, (span){age_ms > idle_ms ? -age_ms : -idle_ms}), by->now);
+        /* In a pool, it could now undo a write unnoticed, so all values without a miss become doubtful. */
+        if (r->copies && r->reloads && (r->pooled || pools_marks(f->pools, by->client) != 0))
+            forgotten_deleted(f->forgotten, r->key, by->now);
         remove_at(r, 0);
     }
     if (r->len == 0)
@@ -439,7 +442,8 @@ static bool are_enough(struct row *r, const struct fetching_by *by, instant *unt
  * read has waited for so long that it probably waits for its own client. */
 static bool waits_for_itself(struct row *r, const struct fetching_by *by, instant *until)
 {
-    instant end = after(by->waits ? by->began : by->now, by->brief);
+    instant end =
+        after(by->waits ? by->began : by->now, by->for_itself.ms > by->brief.ms ? by->for_itself : by->brief);
 
     r->asked_again = true;
     if (is_before(end, *until))
@@ -705,6 +709,9 @@ static enum lock_sign sign_of(const struct fetching *f, const struct row *r, con
         return since(by->now, r->last_miss).ms < v->slowest.ms * FETCHING_LOST_AFTER + SECOND_LEAST_MS
                    ? SIGN_SECOND_VALUE
                    : SIGN_NONE;
+    /* The other readers of such clients had better wait, because each miss can get a later value refused. */
+    if (!is_shared && by->missed_twice && !v->late && v->spare > 0 && !r->refreshes && !by->replaces)
+        return SIGN_REREAD;
     /* By Little's law, this product would be about one load time if all these fetches were running. */
     if (v->old && v->spare > 2 && (int64_t)v->spare * row_age(r->came_ms, by->now) > v->slowest.ms * 3 / 2)
         return SIGN_SERIAL_VALUE;
@@ -714,10 +721,7 @@ static enum lock_sign sign_of(const struct fetching *f, const struct row *r, con
         return SIGN_NONE;
     if (v->spare == 0)
         return by->own != OWN_FRESH && !by->pooled ? SIGN_NONE : SIGN_ONE_MISS;
-    if (r->refreshes || by->replaces)
-        return SIGN_NONE;
-    return v->spare == 1 && !is_shared && was_sent_twice(r, row_find_sent(r, by->client)) ? SIGN_REREAD
-                                                                                          : SIGN_SPARE_MISSES;
+    return r->refreshes || by->replaces ? SIGN_NONE : SIGN_SPARE_MISSES;
 }
 
 struct fetching_value fetching_stored(struct fetching *f, const struct fetching_by *by, struct slice value)
@@ -746,7 +750,10 @@ struct fetching_value fetching_stored(struct fetching *f, const struct fetching_
             was_sent_twice(r, own) &&
                 (r->asked_again || (r->stale.old == 0 && pools_marks(f->pools, by->client) == 0)),
             &v);
-    r->misses = r->refreshes = false;
+    /* If a stale set is refused while a later load is running, the readers go on waiting for that load. */
+    r->misses &= v.late && v.refused && !r->stale.refuses && r->sent[r->len - 1].fresh && !by->pooled &&
+                 pools_marks(f->pools, by->client) == 0;
+    r->refreshes = false;
     r->answered = true;
     if (v.sign == SIGN_SECOND_VALUE)
         r->lock_passed = r->written_off = false;

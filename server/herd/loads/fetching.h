@@ -73,7 +73,8 @@ struct fetching_by {
     uint8_t db;
     bool tagged; /* for a value: it has tags */
     uint64_t client;
-    uint32_t turn; /* differs for each batch of requests of each client; 0: unknown */
+    uint8_t address; /* see addresses.h */
+    uint32_t turn;   /* differs for each batch of requests of each client; 0: unknown */
     instant now;
     bool trusts;   /* a value may count as new because of the connection over which it comes */
     bool pooled;   /* values of this kind often come over another connection than their miss */
@@ -100,8 +101,9 @@ struct fetching_by {
     bool expects_slow; /* the rule has a `lease` or a long `park` */
     /* So long a request waits for fetches that were overtaken, or for a client that may be its own. */
     span brief;
-    span most;    /* after this time, a fetch counts as lost, */
-    span longest; /* or at most after this time, if the key may be slower than its kind */
+    span for_itself; /* the rule may allow a longer wait for such a client */
+    span most;       /* after this time, a fetch counts as lost, */
+    span longest;    /* or at most after this time, if the key may be slower than its kind */
     /* The first value usually comes this long after the miss; 0: unknown. A request that cannot wait for so
      * long does not wait at all. */
     span took;

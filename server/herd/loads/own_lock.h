@@ -5,8 +5,8 @@
  * the holder of the lock must not wait, because no other client can load the key.
  *
  * The sign of a lock is a load whose other misses bring no value. It counts only when these values are
- * overdue, and a single one of them ends the guess for long. The guess may still be wrong, so it only excuses
- * the earlier misses of a connection that serves one thread. Pools and shared connections need `lock own`. */
+ * overdue, and a single one of them ends the guess for long. The guess may still be wrong, so it excuses no
+ * miss from before a delete on the value's own connection. That needs `lock own`. */
 #ifndef CORRAL_OWN_LOCK_H
 #define CORRAL_OWN_LOCK_H
 
@@ -26,7 +26,7 @@ enum own_lock {
 enum lock_sign {
     SIGN_NONE,
     SIGN_ONE_MISS,     /* its load had no other miss */
-    SIGN_REREAD,       /* the only other miss came over the same connection */
+    SIGN_REREAD,       /* its connection has missed the key twice, and seems to serve one thread */
     SIGN_SPARE_MISSES, /* other misses have no value yet */
     SIGN_OLD_VALUE,    /* a delete has overtaken it, so it may answer a miss that seemed spare */
     SIGN_SERIAL_VALUE, /* the same, but values come too rarely for so many loads at once */

@@ -40,6 +40,7 @@ void stale_missed(struct row *r, const struct fetching_by *by)
         g->reuses++;
     g->mixed = g->old > 0;
     g->overdue_ms = 0;
+    addresses_missed(&g->addresses, by->address);
 }
 
 /* ---- deletes ---- */
@@ -53,6 +54,7 @@ static void overtake(struct row *r, const struct fetching_by *by, unsigned count
     CHECK(count <= row_fetches(r));
     r->misses = r->refreshes = r->lock_passed = false;
     r->counted = 0;
+    addresses_deleted(&g->addresses);
     /* An ordinary delete does not say that later values are copies, too. */
     if (!copies && g->copies && g->old > 0)
         return;
@@ -102,6 +104,7 @@ void stale_catch_up(struct row *r, const struct fetching_by *by, uint16_t flushe
             overtake(r, by, dropped, true, false);
         g->dropped = (uint32_t)by->dropped;
         r->lock_passed = false;
+        addresses_deleted(&g->addresses);
     }
     if (g->old > 0 && row_age(g->old_ms, by->now) >= stale_horizon(r, by).ms) {
         g->old = g->equal = 0;
@@ -192,12 +195,15 @@ static bool may_be_pooled(const struct stale_guard *g, const struct fetching_by 
            (g->reuses == REUSES_SURE || (by->young && (g->reuses > 0 || g->old >= HERD_LEAST)));
 }
 
-/* Returns true if the value comes from a single thread that has read the key again behind a lock. */
+/* Returns true if the value comes from a single thread that has read the key again behind a lock. A pool
+ * can send the same requests. So both misses must have followed the delete, the value must have taken at
+ * least half of the usual time, and the old fetches must be overdue by as much. */
 static bool is_from_lock_holder(const struct row *r, const struct fetching_by *by, unsigned marks)
 {
     if (marks != 0 || by->pooled || r->stale.strayed || !by->trusts || by->lock == OWN_LOCK_NONE)
         return false;
-    return r->lock_passed && !r->answered && by->missed_twice && by->own != OWN_OLD;
+    return r->lock_passed && !r->answered && by->missed_twice && by->own == OWN_FRESH && !by->own_dropped &&
+           by->own_age.ms >= by->brief.ms / 4 && row_age(r->stale.old_ms, by->now) >= by->brief.ms * 3 / 4;
 }
 
 static bool serves_many(unsigned marks, const struct fetching_by *by)
@@ -230,7 +236,7 @@ static struct fetching_value judge_fill(struct pools *p, struct row *r, const st
     struct stale_guard *g = &r->stale;
     int own = row_find_sent(r, by->client);
     unsigned marks = pools_marks(p, by->client);
-    bool is_fresh, is_mixed;
+    bool is_fresh, is_mixed, has_new_address = addresses_stored(&g->addresses, by->address);
     struct fetching_value v = {.fills = true};
 
     note_took(r, by);
@@ -244,6 +250,8 @@ static struct fetching_value judge_fill(struct pools *p, struct row *r, const st
 
     if (is_from_lock_holder(r, by, marks))
         g->guessed = true;
+    else if (has_new_address && by->trusts && !is_mixed)
+        v.old = false;
     else if (!is_fresh || !by->trusts || (by->own != OWN_UNKNOWN && may_be_pooled(g, by, marks)))
         v.old = (is_mixed && g->old == 0) || judge_by_key(g, value);
     v.late = by->own == OWN_OLD && (v.old || !by->pooled);
@@ -251,6 +259,10 @@ static struct fetching_value judge_fill(struct pools *p, struct row *r, const st
         v.late = compare_times(g, by);
     v.refused = v.old && (g->copies || is_mixed) && !(g->mixed && by->limited);
     v.harmless = is_mixed && (marks & POOLS_MULTIPLEXED) && !g->guessed && !g->strayed && !by->own_dropped;
+    if (v.refused && by->pooled && g->addresses.has_new_value) {
+        v.harmless = true;
+        v.late = false;
+    }
     v.slowest.ms = g->took_ms;
 
     if (v.refused && g->mixed && by->own != OWN_UNKNOWN && may_be_pooled(g, by, marks))

@@ -13,10 +13,10 @@
  * began before the last delete. mixed: some began before it, and some after it. A key has such a state, and
  * with a rule, so has each connection that loads it (misses.h). A value of a mixed key is new if
  *
- * 1. its connection is fresh, and nothing suggests that it belongs to a pool, or
+ * 1. its connection is fresh, and nothing suggests that it belongs to a pool,
  * 2. its bytes have come more often than there are old fetches, so that one of them began after the delete,
- * or
- * 3. the old fetches are so overdue that they count as lost (stale_horizon()).
+ * 3. its address has no old fetch (addresses.h), or
+ * 4. the old fetches are so overdue that they count as lost (stale_horizon()).
  *
  * One guess is needed for GET, DEL, GET, SET in a single thread. If a connection has deleted the key itself,
  * or the key was dropped with a group, its value belongs to its last miss, until the connection is known to
@@ -31,6 +31,7 @@
 #ifndef CORRAL_STALE_SETS_H
 #define CORRAL_STALE_SETS_H
 
+#include "server/herd/loads/addresses.h"
 #include "server/herd/loads/fetching.h"
 
 /* A part of a row; see fetching_row.h for the types of clients and times. */
@@ -61,6 +62,7 @@ struct stale_guard {
     bool lacks_drops : 1;    /* the fetches began before this node joined, so any tag may have been dropped */
     uint16_t old;            /* how many fetches the last delete has overtaken */
     uint16_t flushes;        /* the lower half of fetching->flushes when the row was last looked at */
+    struct address_loads addresses;
 };
 struct row;
 

@@ -214,7 +214,9 @@ static void take_row(const struct arrival *a, struct row *r)
         r->sent[i].drops = drops;
     }
     r->stale.dropped = r->len > 0 ? r->sent[0].drops : a->moment.drops;
-    r->stale.strayed |= r->pooled; /* this node may not have learned that yet */
+    r->stale.strayed |= r->pooled;            /* this node may not have learned that yet */
+    addresses_missed(&r->stale.addresses, 0); /* the record has no addresses */
+    addresses_deleted(&r->stale.addresses);
     fetching_insert(a->fetching, &by, r);
 }
 

@@ -10,9 +10,9 @@
 /* ---- the new rules ---- */
 
 /* These options have the names of a rule's settings. */
-static const enum tool_option_id settings[] = {OPT_protect_park,  OPT_protect_lease,   OPT_protect_grace,
-                                               OPT_protect_early, OPT_protect_reload,  OPT_protect_lock,
-                                               OPT_protect_pool,  OPT_protect_deletes, OPT_protect_fetches};
+static const enum tool_option_id settings[] = {
+    OPT_protect_park, OPT_protect_lease, OPT_protect_grace,     OPT_protect_early,   OPT_protect_reload,
+    OPT_protect_lock, OPT_protect_pool,  OPT_protect_addresses, OPT_protect_deletes, OPT_protect_fetches};
 
 static bool tunes(const struct args *args)
 {

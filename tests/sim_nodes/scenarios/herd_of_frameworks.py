@@ -1,8 +1,9 @@
 """A burst costs one query, also with Django's two keys for a page, and in the first stampede of a pool."""
 from machine import sleep
-from scenarios.common.herds import new_key
+from scenarios.common.herds import READERS, Pool, herd, new_key
 
-SETUP = {"nodes": 2, "workers": 2, "options": {"herd-protect": ":1:views.*; pooled* pool large"}}
+RULES = ":1:views.*; pooled* pool large; large* lease 2000 pool large; leased* lease 2000; edited*"
+SETUP = {"nodes": 2, "workers": 2, "options": {"herd-protect": RULES}}
 LOAD = 0.25
 
 
@@ -38,7 +39,29 @@ def pool_lends_the_loaders_connection(s):
     assert other("STRLEN", key) == len("newer")
 
 
+def slow_page_among_quick_ones(s, kind, apart):
+    pool = Pool(s, READERS + 1)
+    for _ in range(5):
+        herd(s, pool, new_key(s, kind), 0.002, readers=1)
+    assert herd(s, pool, new_key(s, kind), LOAD, apart=apart)[0] == 2, kind
+
+
+def edit_during_first_load(s):
+    """The refused value must not start a third load while the second one runs."""
+    key, loader = new_key(s, "edited"), s.client(1)
+    assert loader("GET", key) is None
+    results = [s.meanwhile(lambda: herd(s, s.client(1), key, LOAD, readers=1)[0]) for _ in range(5)]
+    sleep(0.02)
+    s.ask(1, "DEL", key)
+    sleep(LOAD)
+    assert loader("SET", key, "old") is None
+    assert sum(result() for result in results) == 1
+
+
 def play(s):
+    edit_during_first_load(s)
+    slow_page_among_quick_ones(s, "large", 0.03)
+    slow_page_among_quick_ones(s, "leased", 0.005)
     for page_node in 1, 2:
         django_page(s, page_node)
     pool_lends_the_loaders_connection(s)

@@ -1,5 +1,5 @@
-"""An application that locks a key and reads it again, like dogpile.cache, does not stall. With deletes, pools and shared
-connections need `lock own` for this. No stale set stays."""
+"""An application that locks a key and reads it again, like dogpile.cache, does not stall. If deletes closely follow
+its loads, it needs `lock own` for this. No stale set stays."""
 from machine import now, sleep
 from scenarios.common.herds import Multiplexed, Pool, advice, new_key
 
@@ -79,7 +79,40 @@ def only_seems_to_lock(s, kind, cache):
     assert s.ask(1, "EXISTS", key) == 0, kind
 
 
+def only_seems_unshared(s, site):
+    """The node has seen the lock. But now several threads use a connection, or a pool, and the oldest load ends last."""
+    for is_pool, pause in (False, 0), (False, LOAD), (True, 0):
+        site.stampede(1)
+        sleep(5)
+        site.stampede(1)
+        key, first = new_key(s, site.key.partition(":")[0]), s.client(1)
+        last = s.client(1) if is_pool else first
+        assert [first("GET", key) for _ in range(3)] == [None] * 3
+        sleep(pause)
+        first("SET", key, "old")
+        s.ask(1, "DEL", key)
+        sleep(pause)
+        assert [last("GET", key), last("GET", key)] == [None, None]
+        sleep(pause)
+        last("SET", key, "old")
+        assert s.ask(1, "EXISTS", key) == 0, (is_pool, pause)
+
+
+def threads_need_no_setting(s, site):
+    site.stampede(1)  # the node learns from it
+    for _ in range(2):  # the first loader still has an open miss from the last stampede
+        sleep(1)
+        assert site.stampede(1)[0] <= 2
+    for edits in 1, 2, 1, 2, 2, 1:
+        sleep(4)
+        queries, slowest = site.stampede(edits)
+        assert queries == edits and slowest < (edits + 0.5) * LOAD, (edits, queries, slowest)
+    loses_its_lock(s, site)
+
+
 def play(s):
+    threads_need_no_setting(s, Site(s, "threads", [s.client(1 + n % 2) for n in range(READERS)]))
+    only_seems_unshared(s, Site(s, "unshared", [s.client(1) for _ in range(READERS)]))
     only_seems_to_lock(s, "absent-pool", RoundRobin(s, 5))
     only_seems_to_lock(s, "absent-shared", Multiplexed(s))
     for kind, caches in {"threads": [s.client(1 + n % 2) for n in range(READERS)], "pool": [Pool(s, 16)] * READERS,
@@ -92,11 +125,8 @@ def play(s):
         assert queries == 1 and slowest < 1.5 * LOAD, (kind, queries, slowest)
         restless = Site(s, "restless-" + kind, caches)
         counts = [restless.stampede(2)[0] for _ in range(3)]
-        if kind == "threads":
-            assert max(counts) <= 6 and counts[-1] <= 2, counts
-        else:
-            assert counts[-1] <= 2 or "seem to lock restless-" + kind in advice(s), (kind, counts)
-        site = Site(s, kind if kind == "threads" else "named-steady-" + kind, caches)
+        assert counts[-1] <= 2 or "seem to lock restless-" + kind in advice(s), (kind, counts)
+        site = Site(s, "named-steady-" + kind, caches)
         site.stampede(1)  # the node learns from it
         sleep(2)
         assert site.stampede(1)[0] <= 1 + (kind == "fifo")  # this pool shows itself only now

@@ -242,9 +242,6 @@ static void all_hear_value(const char *key, unsigned but)
 
 /* ---- tests ---- */
 
-/* Whether a waiter reloads depends on the timing, so the scenario herd_last_waiter_reloads tests that. */
-#define ONE_LOADER "h:* park 600000 lease 600000 reload off"
-
 static void test_one_of_a_thousand_clients_loads_the_key(void **state)
 {
     unsigned one;
@@ -279,7 +276,7 @@ static void test_one_client_loads_the_key_after_each_expiry(void **state)
     int64_t fetched_at = 0, until = now_ms() + MAX_WAIT_MS;
 
     (void)state;
-    rule(ONE_LOADER);
+    rule("h:* park 600000 lease 600000");
     all_get("h:2");
     for (unsigned i = 0; i < CROWD; i++)
         p[i] = (struct pollfd){.fd = crowd[i], .events = POLLIN};
@@ -320,7 +317,7 @@ static void test_a_client_that_disconnects_returns_its_lease(void **state)
     unsigned first, second;
 
     (void)state;
-    rule(ONE_LOADER);
+    rule("h:* park 600000 lease 600000");
     all_get("h:3");
     await("herd_parked_now", CROWD - 1);
     first = the_one();
@@ -369,7 +366,7 @@ static void test_after_a_flush_or_delete_one_more_client_loads(void **state)
     unsigned first, second, third;
 
     (void)state;
-    rule(ONE_LOADER);
+    rule("h:* park 600000 lease 600000");
     all_get("h:5");
     await("herd_parked_now", CROWD - 1);
     first = the_one();
@@ -395,7 +392,7 @@ static void test_waiting_requests_are_answered_in_order(void **state)
     enum { QUEUE = 12 };
 
     (void)state;
-    rule(ONE_LOADER);
+    rule("h:* park 600000 lease 600000");
     ask("GET h:q\r\n", "$-1\r\n");
     for (unsigned i = 0; i < QUEUE; i++) { /* of both protocols, and so on both workers */
         get(i % 2 == 0 ? i : RESP + i, "h:q");
@@ -418,7 +415,7 @@ static void test_waiting_requests_are_answered_in_order(void **state)
 static void test_disconnected_waiters_leave_nothing_behind(void **state)
 {
     (void)state;
-    rule(ONE_LOADER);
+    rule("h:* park 600000 lease 600000");
     all_get("h:6");
     await("herd_parked_now", CROWD - 1);
     disperse();
@@ -433,7 +430,8 @@ static void test_a_client_without_a_miss_is_never_late(void **state)
     int holder = client(node.port), other = client(node.port);
 
     (void)state;
-    rule("a:* park 0 lease 600000; b:* park 600000 lease 600000 reload off");
+    rule("a:* park 0 lease 600000; b:* park 600000 lease 600000");
+    manual_clock_stop(); /* one burst */
     say(holder, "GET a:1\r\nGET b:1\r\n");
     expect(holder, "$-1\r\n$-1\r\n");
     say(other, "MGET a:1 b:1\r\n");
@@ -513,7 +511,7 @@ static void test_a_client_that_does_not_read_delays_no_other(void **state)
     int64_t id;
 
     (void)state;
-    rule(ONE_LOADER);
+    rule("h:* park 600000 lease 600000");
     ask("CONFIG SET client-output-buffer-limit 4mb\r\n", "+OK\r\n");
     snprintf(value, sizeof value, "*3\r\n$3\r\nSET\r\n$3\r\nbig\r\n$%d\r\n%0*d\r\n", BIG, BIG, 0);
     ask(value, "+OK\r\n");
@@ -567,7 +565,7 @@ static void test_misses_without_a_wait_count_as_loads(void **state)
 static void test_limits(void **state)
 {
     (void)state;
-    rule(ONE_LOADER);
+    rule("h:* park 600000 lease 600000");
     ask("CONFIG SET herd-waiters-per-key 5 herd-waiters-max 7\r\n", "+OK\r\n");
     for (unsigned i = 0; i < 10; i++)
         get(i, "h:8");
@@ -614,7 +612,7 @@ static void test_requests_stop_waiting_if_no_client_stores(void **state)
 static void test_awaited_clients_do_not_wait(void **state)
 {
     (void)state;
-    rule(ONE_LOADER);
+    rule("h:* park 600000 lease 600000");
     say(crowd[0], "GET h:a\r\n");
     expect(crowd[0], "$-1\r\n");
     say(crowd[1], "GET h:b\r\nGET h:a\r\n");
@@ -627,6 +625,7 @@ static void test_awaited_clients_do_not_wait(void **state)
     expect(crowd[1], "$1\r\n1\r\n");
     say(crowd[0], "SET h:b 1\r\n"); /* now this client loads nothing any more */
     expect(crowd[0], "+OK\r\n");
+    manual_clock_stop(); /* one burst */
     say(crowd[1], "GET h:c\r\n");
     expect(crowd[1], "$-1\r\n");
     say(crowd[0], "GET h:c\r\n");
@@ -639,7 +638,8 @@ static void test_awaited_clients_do_not_wait(void **state)
 static void test_a_request_for_several_keys_gets_one_reply(void **state)
 {
     (void)state;
-    rule(ONE_LOADER);
+    rule("h:* park 600000 lease 600000");
+    manual_clock_stop(); /* one burst */
     ask("SET h:x X\r\n", "+OK\r\n");
     ask("GET h:y\r\n", "$-1\r\n");
     ask("CONFIG RESETSTAT\r\n", "+OK\r\n");
@@ -665,7 +665,8 @@ static void test_requests_for_several_keys_wait_before_they_take_leases(void **s
     bool first_waits;
 
     (void)state;
-    rule(ONE_LOADER);
+    rule("h:* park 600000 lease 600000");
+    manual_clock_stop(); /* one burst */
     ask("GET h:held\r\n", "$-1\r\n");
     say(crowd[0], "MGET h:free1 h:held h:free2\r\n");
     say(crowd[RESP], "get h:free1 h:held h:free2\r\n");
@@ -697,7 +698,8 @@ static void test_many_clients_ask_for_many_keys(void **state)
     char request[1024] = "MGET", key[32];
 
     (void)state;
-    rule(ONE_LOADER);
+    rule("h:* park 600000 lease 600000");
+    manual_clock_stop(); /* one burst */
     for (unsigned i = 0; i < KEYS; i++) {
         snprintf(key, sizeof key, " h:many%u", i);
         strcat(request, key);
@@ -725,7 +727,8 @@ static void test_binary_gets_wait(void **state)
     int fd;
 
     (void)state;
-    rule(ONE_LOADER);
+    rule("h:* park 600000 lease 600000");
+    manual_clock_stop(); /* one burst */
     ask("GET h:z\r\n", "$-1\r\n");
     fd = client(memcache_port);
     assert_true(spawn_send(fd, request, sizeof request - 1));
@@ -744,7 +747,7 @@ static void test_binary_gets_wait(void **state)
 static void test_requests_in_a_transaction_do_not_wait(void **state)
 {
     (void)state;
-    rule(ONE_LOADER);
+    rule("h:* park 600000 lease 600000");
     ask("GET h:t\r\n", "$-1\r\n");
     say(crowd[0], "MULTI\r\nGET h:t\r\nEXEC\r\n");
     expect(crowd[0], "+OK\r\n+QUEUED\r\n*1\r\n$-1\r\n");
@@ -832,7 +835,7 @@ static void test_wrong_rules_change_nothing(void **state)
     ask("CONFIG SET herd-protect \"h:* prk 5\"\r\n",
         "-ERR CONFIG SET failed (possibly related to argument "
         "'herd-protect') - rule 1: 'prk' is none of park, "
-        "lease, grace, early, reload, lock, pool, deletes and fetches\r\n");
+        "lease, grace, early, reload, lock, pool, addresses, deletes and fetches\r\n");
     ask("CONFIG GET herd-protect\r\n", "*2\r\n$12\r\nherd-protect\r\n$10\r\nh:* park 5\r\n");
 }
 
@@ -840,7 +843,7 @@ static void test_wrong_rules_change_nothing(void **state)
 static void test_a_stopping_node_answers_waiting_clients(void **state)
 {
     (void)state;
-    rule(ONE_LOADER);
+    rule("h:* park 600000 lease 600000");
     all_get("h:end");
     await("herd_parked_now", CROWD - 1);
     close(control);

@@ -27,7 +27,8 @@ struct worker;
 static inline uint64_t call_asker(const struct session *s)
 {
     return address_of(s) | PEER_ASKER_YIELDS | (s->asked_version ? PEER_ASKER_VERSION : 0) |
-           (uint64_t)s->library << PEER_ASKER_LIBRARY_SHIFT;
+           (uint64_t)s->library << PEER_ASKER_LIBRARY_SHIFT |
+           (uint64_t)s->address_hash << PEER_ASKER_ADDRESS_SHIFT;
 }
 
 /* Returns the protocol of a client. */

@@ -107,8 +107,8 @@ static void test_errors_in_rules(void **state)
     refused("a lease 0", "rule 1: lease takes 1 to 1048575 milliseconds, not '0'");
     refused("a grace -1", "rule 1: grace takes 0 to 2147483647 milliseconds, not '-1'");
     refused("a early maybe", "rule 1: early is on or off, not 'maybe'");
-    refused("a ttl 5",
-            "rule 1: 'ttl' is none of park, lease, grace, early, reload, lock, pool, deletes and fetches");
+    refused("a ttl 5", "rule 1: 'ttl' is none of park, lease, grace, early, reload, lock, pool, addresses, "
+                       "deletes and fetches");
     refused("a reload no", "rule 1: reload is on or off, not 'no'");
     refused("a deletes on", "rule 1: deletes is hard or soft, not 'on'");
     for (unsigned i = 0; i <= RULES_MAX; i++)

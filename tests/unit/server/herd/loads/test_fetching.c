@@ -628,6 +628,7 @@ struct fetch {
     uint64_t key;
     instant reads, ends;
     uint32_t version;
+    uint8_t address;
 };
 
 struct story {
@@ -637,6 +638,7 @@ struct story {
     instant delete_at[KEYS];
     unsigned hits, sent, refused;
     unsigned connections; /* of the pool that all clients use */
+    unsigned addresses;
 };
 
 static unsigned up_to(unsigned most)
@@ -644,10 +646,18 @@ static unsigned up_to(unsigned most)
     return (unsigned)rand() % most;
 }
 
+/* Now and then, a request comes through an older node, which does not name the address. */
+static void comes_from(uint8_t address)
+{
+    by.address = up_to(50) > 0 ? address : 0;
+}
+
 static void read_key(struct story *s, uint64_t key, uint64_t client)
 {
+    uint8_t address = (uint8_t)(s->addresses > 0 ? 1 + up_to(s->addresses) : 0);
     unsigned i = 0;
 
+    comes_from(address);
     if (s->cached[key] != 0) {
         s->hits++;
         return;
@@ -661,6 +671,7 @@ static void read_key(struct story *s, uint64_t key, uint64_t client)
         return; /* this client crashes */
     int64_t took = 1 + up_to(200);
     s->fetches[i] = (struct fetch){.runs = true,
+                                   .address = address,
                                    .key = key,
                                    .reads = after(by.now, (span){up_to((unsigned)took)}),
                                    .ends = after(by.now, (span){took})};
@@ -678,6 +689,7 @@ static void go_on(struct story *s, struct fetch *f)
         return;
     f->runs = false;
     by.key = f->key;
+    comes_from(f->address);
     if (!is_new(up_to(s->connections), f->version)) {
         s->refused++;
         return;
@@ -711,8 +723,15 @@ static void no_old_value_is_stored(void **state)
 
     (void)state;
     srand((unsigned)atoi(getenv("CORRAL_SEED") != NULL ? getenv("CORRAL_SEED") : "1"));
-    for (unsigned connections = 1; connections <= CONNECTIONS; connections += CONNECTIONS - 1) {
+    for (unsigned round = 0; round < 3; round++) {
+        unsigned connections = round == 0 ? 1 : CONNECTIONS;
+
         s = (struct story){.versions = {1, 1, 1}, .connections = connections};
+        if (round == 2) {
+            s.addresses = 10;
+            by.trusts = by.pooled = true;
+            by.own = OWN_NONE;
+        }
         for (long step = 0; step < steps; step++) {
             later(up_to(3));
             for (unsigned i = 0; i < FETCHES; i++)
