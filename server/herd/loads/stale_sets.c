@@ -258,7 +258,8 @@ static struct fetching_value judge_fill(struct pools *p, struct row *r, const st
     if (by->own == OWN_FRESH && marks == 0 && !by->pooled)
         v.late = compare_times(g, by);
     v.refused = v.old && (g->copies || is_mixed) && !(g->mixed && by->limited);
-    v.harmless = is_mixed && (marks & POOLS_MULTIPLEXED) && !g->guessed && !g->strayed && !by->own_dropped;
+    v.harmless = v.refused && is_mixed && (marks & POOLS_MULTIPLEXED) && !g->guessed && !g->strayed &&
+                 !by->own_dropped;
     if (v.refused && by->pooled && g->addresses.has_new_value) {
         v.harmless = true;
         v.late = false;
