@@ -90,8 +90,8 @@ struct moment {
 
 static struct moment moment_of(const redisReply *info)
 {
-    return (struct moment){figure(info, "keyspace_hits") + figure(info, "cluster_near_hits"),
-                           figure(info, "keyspace_misses"), figure(info, "evicted_keys"),
+    return (struct moment){figure(info, "keyspace_hits"), figure(info, "keyspace_misses"),
+                           figure(info, "evicted_keys"),
                            figure(info, "used_cpu_sys") + figure(info, "used_cpu_user")};
 }
 

@@ -60,7 +60,7 @@ static void sum_up(struct server *server, struct totals *out)
     statistics_sum(server, &all);
     store_stats(server->store, &store);
     out->sums.requests = all.commands_processed;
-    out->sums.hits = all.keyspace_hits + all.near_hits;
+    out->sums.hits = all.keyspace_hits;
     out->sums.misses = all.keyspace_misses;
     out->sums.evicted = store.evicted;
     out->sums.spared = all.herd_fetches_avoided;
@@ -159,8 +159,7 @@ static struct moment lately(struct server *server)
 
     if (len == 0) {
         statistics_sum(server, &counters);
-        return (struct moment){.hits = counters.keyspace_hits + counters.near_hits,
-                               .misses = counters.keyspace_misses};
+        return (struct moment){.hits = counters.keyspace_hits, .misses = counters.keyspace_misses};
     }
     for (size_t i = len > RECENT ? len - RECENT : 0; i < len; i++) {
         sum.hits += all[i].hits;

@@ -115,8 +115,7 @@ static void say_stats(struct exec *x, struct out *text)
         (long long)since(x->steady, server->up_since).ms / 1000);
     say(text,
         " requests=%" PRIu64 " hits=%" PRIu64 " misses=%" PRIu64 " evicted=%" PRIu64 " refused=%" PRIu64,
-        c.commands_processed, c.keyspace_hits + c.near_hits, c.keyspace_misses, store.evicted,
-        c.oom_refused + c.too_large);
+        c.commands_processed, c.keyspace_hits, c.keyspace_misses, store.evicted, c.oom_refused + c.too_large);
     say(text, " clients=%u keys=%" PRIu64 " memory=%" PRIu64 " maxmemory=%" PRIu64 " processor_ms=%" PRIu64,
         atomic_load_explicit(&server->clients, memory_order_relaxed), keys.items, server_used_memory(server),
         (uint64_t)option_live(&server->options, maxmemory), processor_ms());

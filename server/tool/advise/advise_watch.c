@@ -32,8 +32,7 @@ static redisReply *ask_sample(struct watched_node *n, const char *action, const 
 
 static struct node_figures figures_of(const redisReply *info)
 {
-    return (struct node_figures){.reads = figure(info, "keyspace_hits") + figure(info, "keyspace_misses") +
-                                          figure(info, "cluster_near_hits"),
+    return (struct node_figures){.reads = figure(info, "keyspace_hits") + figure(info, "keyspace_misses"),
                                  .misses = figure(info, "keyspace_misses"),
                                  .requests_per_s = figure(info, "instantaneous_ops_per_sec"),
                                  .evicted = figure(info, "evicted_keys"),

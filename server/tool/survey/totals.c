@@ -47,7 +47,6 @@ struct totals totals_of_node(const redisReply *info)
         if (s->in_info != NULL)
             *total_for(&t, s) = figure(info, s->in_info);
     }
-    t.hits += figure(info, "cluster_near_hits");
     /* used_memory is the whole process. maxmemory does not limit the program itself and its stacks. */
     t.memory = figure(info, "store_memory") > 0
                    ? figure(info, "store_memory") + figure(info, "used_memory_heap")

@@ -9,6 +9,10 @@ def until_copied(s, read, keys):
     s.until(uses_copies, look=0.002)
 
 
+def all_hits(s):
+    return sum(s.info(node, "keyspace_hits") for node in (1, 2, 3))
+
+
 def play(s):
     (a, b, cold), own, third = s.some_keys_of(2, 3), s.key_of(1), s.key_of(3)
     keys, client, memcached = [a, own, third, b, a], s.client(1), s.memcached_client(1)
@@ -28,6 +32,9 @@ def play(s):
     client.pipeline(["SET", key, value] for key, value in values.items())
     for read, copied in (mget, 4), (pipelined, 12), (get, 4):
         until_copied(s, read, copied)
+        before = all_hits(s)
+        read()
+        assert all_hits(s) - before == copied // 4 * len(keys)
         values[b] += "!"
         assert s.ask(3, "SET", b, values[b]) == "OK"
         read()

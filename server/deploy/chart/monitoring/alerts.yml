@@ -145,9 +145,8 @@ groups:
           runbook: "docs/TROUBLESHOOTING.md#corralclientsnearlimit"
       - alert: CorralHitRatioLow
         expr: >
-          sum by (job) (rate(corral_keyspace_hits_total[15m]) + rate(corral_near_hits_total[15m]))
-          / sum by (job) (rate(corral_keyspace_hits_total[15m]) + rate(corral_near_hits_total[15m])
-          + rate(corral_keyspace_misses_total[15m])) < 0.8
+          sum by (job) (rate(corral_keyspace_hits_total[15m]))
+          / sum by (job) (rate(corral_keyspace_hits_total[15m]) + rate(corral_keyspace_misses_total[15m])) < 0.8
         for: 30m
         labels: {severity: info}
         annotations:

@@ -286,6 +286,18 @@ static void give(struct exec *x, const struct request *rq, struct slice reply)
     out_append(x->out, reply.data, reply.len);
 }
 
+/* The key's node never sees these reads, and dashboards compute the hit ratio from the usual counters. */
+static void count_hits(struct exec *x, uint32_t keys)
+{
+    counter_add(x->counters, near_hits, keys);
+    if (!(x->session->modes & SESSION_NO_TOUCH))
+        counter_add(x->counters, keyspace_hits, keys);
+    if (x->session->dialect == DIALECT_MEMCACHE) {
+        counter_add(x->counters, mc_cmd_get, keys);
+        counter_add(x->counters, mc_get_hits, keys);
+    }
+}
+
 bool near_give(struct exec *x, const struct entry *e, struct slice reply, const struct near_read *read)
 {
     struct near *n = x->worker->links->near;
@@ -298,7 +310,7 @@ bool near_give(struct exec *x, const struct entry *e, struct slice reply, const 
     if (!borrowed_was_good(x->server->borrowed, read->ticket, &n->now))
         return false;
     give(x, &e->request, reply);
-    counter_add(x->counters, near_hits, 1);
+    count_hits(x, 1);
     if (x->session->dialect == DIALECT_RESP)
         stats_count(&stats_of(x->worker->stats, e->command)->calls);
     return true;
@@ -447,7 +459,7 @@ struct slice near_find_part(struct exec *x, const struct command *c, const struc
     if (*tickets == 0 || !join_copies(&p, &n->reply) || find_tickets(&p) != *tickets)
         return none;
     renew_part(&p, holder);
-    counter_add(x->counters, near_hits, p.len);
+    count_hits(x, p.len);
     *tickets = 0;
     return (struct slice){n->reply.data, n->reply.len};
 }
