@@ -278,21 +278,18 @@ static bool is_here(const struct routes *routes, struct entry *e)
 static void __attribute__((noinline)) prefetch_here(struct worker *w, struct entry *entries, unsigned len)
 {
     const struct routes *routes = w->routes.routes;
-    uint64_t here = 0; /* a bit for each request */
-    unsigned n;
+    struct key here[BATCH];
+    unsigned n = 0;
 
+    CHECK(len <= BATCH);
     for (unsigned i = 0; i < len; i++) {
         if (!is_here(routes, &entries[i]))
             continue;
-        here |= UINT64_C(1) << i;
+        here[n++] = entries[i].key;
         store_prefetch_bucket(w->exec.store, entries[i].key.hash);
     }
-    for (unsigned i = 0; i < len; i += n + 1) {
-        for (n = 0; here >> (i + n) & 1;)
-            n++;
-        if (n > 0)
-            store_prefetch_items(w->exec.local, &entries[i].key, sizeof entries[i], n);
-    }
+    if (n > 0) /* in one call, because each call waits for its first item */
+        store_prefetch_items(w->exec.local, here, sizeof *here, n);
 }
 
 bool batch_fill(struct worker *w, struct dispatch_input *in)

@@ -4,13 +4,18 @@
 
 /* ---- flags of commands that depend on the flags of a meta request ---- */
 
-static bool has_flag(const struct request *rq, uint32_t from, const char *flags)
+#define FLAG(letter) (UINT64_C(1) << ((letter) - 'A'))
+
+/* Returns a FLAG() for each letter with which a word begins. */
+static uint64_t flags_from(const struct request *rq, uint32_t from)
 {
+    uint64_t letters = 0;
+
     for (uint32_t i = from; i < rq->argc; i++) {
-        if (rq->argv[i].len > 0 && strchr(flags, rq->argv[i].data[0]) != NULL)
-            return true;
+        if (rq->argv[i].len > 0 && rq->argv[i].data[0] >= 'A' && rq->argv[i].data[0] <= 'z')
+            letters |= FLAG(rq->argv[i].data[0]);
     }
-    return false;
+    return letters;
 }
 
 /* The flags of an mg. With N, R or T, it may change the item: N creates an item, R gives a client the lease
@@ -19,21 +24,24 @@ static bool has_flag(const struct request *rq, uint32_t from, const char *flags)
  * this request only, and L can change without the value. */
 static uint32_t mg_flags(uint32_t flags, const struct request *rq)
 {
-    if (has_flag(rq, 2, "NRTtlhOEL"))
+    const uint64_t writing = FLAG('N') | FLAG('R') | FLAG('T');
+    uint64_t given = flags_from(rq, 2);
+
+    if (given & (writing | FLAG('t') | FLAG('l') | FLAG('h') | FLAG('O') | FLAG('E') | FLAG('L')))
         flags &= ~(uint32_t)CMD_LASTS;
-    return has_flag(rq, 2, "NRT") ? (flags & ~(uint32_t)CMD_READONLY) | CMD_WRITE | CMD_REPEATS : flags;
+    return given & writing ? (flags & ~(uint32_t)CMD_READONLY) | CMD_WRITE | CMD_REPEATS : flags;
 }
 
 /* A request with a cas number must not be repeated, because the number changes after the first success. The
  * other modes depend on the present item. */
 static uint32_t ms_flags(uint32_t flags, const struct request *rq)
 {
-    return has_flag(rq, 3, "CM") ? flags & ~(uint32_t)CMD_REPEATS : flags;
+    return flags_from(rq, 3) & (FLAG('C') | FLAG('M')) ? flags & ~(uint32_t)CMD_REPEATS : flags;
 }
 
 static uint32_t md_flags(uint32_t flags, const struct request *rq)
 {
-    return has_flag(rq, 2, "C") ? flags & ~(uint32_t)CMD_REPEATS : flags;
+    return flags_from(rq, 2) & FLAG('C') ? flags & ~(uint32_t)CMD_REPEATS : flags;
 }
 
 /* ---- the table ---- */
