@@ -66,6 +66,15 @@ static bool is_soon_back(const struct conn *c)
     return c->session.parked == PARK_CALL && !hooks.waits_long(&c->session);
 }
 
+/* Returns true if the request waits for several nodes, and nothing ends this early. */
+static bool awaits_parts(const struct conn *c)
+{
+    const struct session *s = &c->session;
+
+    return s->parked == PARK_WAITING && (s->holding & HOLDS_OF_REQUEST) == HOLDS_GATHER && !s->yields &&
+           !s->waits_by_wish;
+}
+
 /* Returns true if the request waits only as long as its client is there. GETLEASE has an answer at any time,
  * so it does not need this. The short pause of a backup must not drop a request. */
 static bool needs_its_client(const struct conn *c)
@@ -98,7 +107,8 @@ static unsigned events_needed(const struct conn *c)
  * listening for this short time. If a client does send something, turn_ready() stops listening then. */
 static void listen_as_needed(struct conn *c)
 {
-    if (c->is_request || (is_soon_back(c) && c->listens_to == LOOP_READ && out_pending(&c->pending) == 0))
+    if (c->is_request ||
+        ((is_soon_back(c) || awaits_parts(c)) && c->listens_to == LOOP_READ && out_pending(&c->pending) == 0))
         return;
     turn_listen(c, events_needed(c));
 }
