@@ -45,6 +45,7 @@
 #include "server/server.h"
 #include "server/store/eviction/moved.h"
 #include "server/store/packing/repack.h"
+#include "server/store/packing/unpack_ahead.h"
 #include "server/nodes/remote/waits_check.h"
 #include "server/nodes/standby/standby.h"
 #include "server/store/visits.h"
@@ -302,14 +303,18 @@ static int64_t ticks_ns(void)
     return (int64_t)ticks_to_ns(ticks_now());
 }
 
-/* Packs values if the worker has time left, and makes some plain again if it is saturated. */
-static void pack_values(struct worker *w)
+/* Packs values if the worker has time left, and makes some plain again if it is saturated. `found` is the
+ * number of events in this turn. More may have arrived meanwhile, so long values wait for a turn without any.
+ */
+static void pack_values(struct worker *w, int found)
 {
     enum store_pack_need need = store_pack_need(w->exec.local);
+    bool gives_way = found > 0 && store_packs_long_values(w->exec.local);
 
     store_thaw(w->exec.local, w->now, w->pack_budget.thaws);
     w->store_packs |= need != PACK_NEED_NONE;
-    if (need == PACK_NEED_NOW || (w->store_packs && pack_budget_has_time(&w->pack_budget, ticks_ns())))
+    if (need == PACK_NEED_NOW ||
+        (w->store_packs && !gives_way && pack_budget_has_time(&w->pack_budget, ticks_ns())))
         w->store_packs = store_pack(w->exec.local, w->now, PACK_STEP_US);
 }
 
@@ -326,6 +331,7 @@ static void worker_tick(struct worker *w)
         return;
     w->next_tick_ms = w->ticks_ms + (period > 0 ? period : 1);
     w->store_packs = w->has_dictionary = store_packs(w->exec.store);
+    unpack_ahead_tick(w->exec.local);
     worker_set_limits(w);
     if (w->ticks_ms >= w->next_sweep_ms) {
         w->next_sweep_ms = w->ticks_ms + SWEEP_MS;
@@ -669,7 +675,7 @@ void worker_turn(struct worker *w, int n)
     worker_look_at_clock(w);
     turn(w, n);
     if (w->has_dictionary)
-        pack_values(w);
+        pack_values(w, n);
     if (w->store_busy || w->ticks_ms >= w->next_tick_ms)
         worker_tick(w);
     if (w->left != NULL)

@@ -25,7 +25,8 @@ enum {
     F(ZSTD_createDDict_byReference) F(ZSTD_versionNumber) \
     F(ZSTD_decompress_usingDDict) F(ZSTD_freeCCtx) F(ZSTD_freeCDict) F(ZSTD_freeDCtx) F(ZSTD_freeDDict) \
     F(ZSTD_isError) F(ZSTD_sizeof_CDict) F(ZSTD_sizeof_DDict) F(ZSTD_CCtx_setPledgedSrcSize) \
-    F(ZSTD_compressStream2)
+    F(ZSTD_compressStream2) F(ZSTD_decompressBegin_usingDDict) F(ZSTD_decompressContinue) \
+    F(ZSTD_nextSrcSizeToDecompress)
 /* clang-format on */
 static struct {
 #define FUNCTION(name) __typeof__(&name) name;
@@ -50,6 +51,7 @@ const char *pack_missing(void)
 
 struct dictionary {
     uint8_t number;
+    _Atomic unsigned pins; /* without that of the first owner */
     ZSTD_CDict *pack;
     ZSTD_DDict *unpack;
     uint64_t serial;
@@ -88,15 +90,23 @@ struct dictionary *dictionary_train(uint8_t number, const uint8_t *samples, cons
     return d;
 }
 
-void dictionary_free(struct dictionary **d)
+struct dictionary *dictionary_pin(struct dictionary *d)
 {
-    if (*d == NULL)
+    atomic_fetch_add(&d->pins, 1);
+    return d;
+}
+
+void dictionary_free(struct dictionary **dictionary)
+{
+    struct dictionary *d = *dictionary;
+
+    *dictionary = NULL;
+    if (d == NULL || atomic_fetch_sub(&d->pins, 1) > 0)
         return;
-    zstd.ZSTD_freeCDict((*d)->pack);
-    zstd.ZSTD_freeDDict((*d)->unpack);
-    free((*d)->bytes);
-    free(*d);
-    *d = NULL;
+    zstd.ZSTD_freeCDict(d->pack);
+    zstd.ZSTD_freeDDict(d->unpack);
+    free(d->bytes);
+    free(d);
 }
 
 uint8_t dictionary_number(const struct dictionary *d)
@@ -369,4 +379,55 @@ bool step_packer_step(struct step_packer *p, size_t most, struct slice *packed)
     if (is_last)
         *packed = put_header(p->frame.data, out.pos, p->number, p->value.len);
     return is_last;
+}
+
+/* ---- unpacking in steps ---- */
+
+struct step_unpacker {
+    ZSTD_DCtx *unpack;
+    struct slice unread;
+    uint8_t *to, *end;
+};
+
+struct step_unpacker *step_unpacker_new(void)
+{
+    struct step_unpacker *u = calloc(1, sizeof *u);
+
+    if (u != NULL && (u->unpack = zstd.ZSTD_createDCtx()) == NULL)
+        step_unpacker_free(&u);
+    return u;
+}
+
+void step_unpacker_free(struct step_unpacker **u)
+{
+    if (*u == NULL)
+        return;
+    zstd.ZSTD_freeDCtx((*u)->unpack);
+    free(*u);
+    *u = NULL;
+}
+
+void step_unpacker_begin(struct step_unpacker *u, const struct dictionary *d, struct slice packed,
+                         uint8_t *to, size_t len)
+{
+    CHECK(zstd.ZSTD_decompressBegin_usingDDict(u->unpack, d->unpack) == 0);
+    CHECK(zstd.ZSTD_decompressContinue(u->unpack, to, len, frame_start, START) == 0);
+    *u = (struct step_unpacker){u->unpack, packed, to, to + len};
+}
+
+bool step_unpacker_step(struct step_unpacker *u)
+{
+    size_t written = 0;
+
+    while (written == 0 && u->to < u->end) { /* zstd takes each header in a call of its own */
+        size_t len = zstd.ZSTD_nextSrcSizeToDecompress(u->unpack);
+
+        CHECK(len > 0 && len <= u->unread.len);
+        written =
+            zstd.ZSTD_decompressContinue(u->unpack, u->to, (size_t)(u->end - u->to), u->unread.data, len);
+        CHECK(!zstd.ZSTD_isError(written));
+        u->unread = (struct slice){u->unread.data + len, u->unread.len - len};
+        u->to += written;
+    }
+    return u->to == u->end;
 }

@@ -35,6 +35,8 @@ struct dictionary;
  * processor time. Returns NULL if the samples have too little in common, or if there is not enough memory. */
 struct dictionary *dictionary_train(uint8_t number, const uint8_t *samples, const size_t *sizes,
                                     unsigned count);
+/* Keeps the dictionary alive until one more call of dictionary_free(), and returns it. */
+struct dictionary *dictionary_pin(struct dictionary *dictionary);
 void dictionary_free(struct dictionary **dictionary);
 uint8_t dictionary_number(const struct dictionary *dictionary);
 uint64_t dictionary_serial(const struct dictionary *dictionary); /* unlike the number, it is never reused */
@@ -76,6 +78,16 @@ struct slice step_packer_begin(struct step_packer *packer, const struct dictiona
 /* Returns true after the last step. Then *packed is the result, as with packer_pack(). It is also empty if it
  * would be longer than `most`. */
 bool step_packer_step(struct step_packer *packer, size_t most, struct slice *packed);
+
+/* Unpacks a value in the steps in which it was packed. */
+struct step_unpacker;
+struct step_unpacker *step_unpacker_new(void); /* returns NULL if there is not enough memory */
+void step_unpacker_free(struct step_unpacker **unpacker);
+/* `packed` has no header, and `len` is the plain length. Nothing is copied, so all arguments must stay valid
+ * until the last step. */
+void step_unpacker_begin(struct step_unpacker *unpacker, const struct dictionary *dictionary,
+                         struct slice packed, uint8_t *to, size_t len);
+bool step_unpacker_step(struct step_unpacker *unpacker); /* returns true after the last step */
 
 /* These may also read a value that a writer is changing. Then the result may be wrong. */
 static inline uint8_t packed_number(const uint8_t *packed)

@@ -15,6 +15,11 @@ struct dictionary *dictionary_train(uint8_t number, const uint8_t *samples, cons
     return NULL;
 }
 
+struct dictionary *dictionary_pin(struct dictionary *dictionary)
+{
+    return dictionary;
+}
+
 void dictionary_free(struct dictionary **dictionary)
 {
     *dictionary = NULL;
@@ -105,5 +110,28 @@ struct slice step_packer_begin(struct step_packer *packer, const struct dictiona
 bool step_packer_step(struct step_packer *packer, size_t most, struct slice *packed)
 {
     (void)packer, (void)most, (void)packed;
+    CHECK_UNREACHABLE();
+}
+
+struct step_unpacker *step_unpacker_new(void)
+{
+    return NULL;
+}
+
+void step_unpacker_free(struct step_unpacker **unpacker)
+{
+    *unpacker = NULL;
+}
+
+void step_unpacker_begin(struct step_unpacker *unpacker, const struct dictionary *dictionary,
+                         struct slice packed, uint8_t *to, size_t len)
+{
+    (void)unpacker, (void)dictionary, (void)packed, (void)to, (void)len;
+    CHECK_UNREACHABLE();
+}
+
+bool step_unpacker_step(struct step_unpacker *unpacker)
+{
+    (void)unpacker;
     CHECK_UNREACHABLE();
 }

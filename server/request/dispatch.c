@@ -35,6 +35,7 @@
 #include "server/nodes/remote/ask/lend.h"
 #include "server/nodes/remote/ask/queue.h"
 #include "server/request/batch_run.h"
+#include "server/request/long_reads.h"
 #include "server/request/memcached.h"
 #include "server/request/parse.h"
 #include "server/request/stages.h"
@@ -577,6 +578,7 @@ static bool answered_elsewhere(struct worker *w, struct dispatch_input *in, enum
 static enum dispatch_status dispatch_requests(struct worker *w, struct dispatch_input *in)
 {
     struct batch *b = w->batch;
+    bool may_delay = w->has_dictionary && in->session->producer == NULL; /* no batch is delayed twice */
     enum dispatch_status status;
 
     /* A long reply ends before the replies that other nodes have sent for later requests. */
@@ -591,6 +593,10 @@ static enum dispatch_status dispatch_requests(struct worker *w, struct dispatch_
     for (;;) {
         if (!batch_fill(w, in))
             return DISPATCH_CLOSE;
+        if (may_delay && long_reads_delay(w, in)) {
+            leave_parked(in, b, 0);
+            return DISPATCH_FULL;
+        }
         bool checks = option_live(w->exec.options, self_check);
         if (__builtin_expect(checks, 0)) {
             batch_check(b, in->len);

@@ -14,10 +14,11 @@
 #include "server/base/check.h"
 
 enum {
-    LOW_WATER = 3,     /* a run begins if fewer segments are free */
-    BATCH = 32,        /* items whose buckets are prefetched together */
-    RUN_DEAR = 16,     /* if a run is longer, the log gets more reserve */
-    RUN_MAX_EARLY = 48 /* longer runs are used only if nothing else helps */
+    LOW_WATER = 3,           /* a run begins if fewer segments are free */
+    BATCH = 32,              /* items whose buckets are prefetched together */
+    BATCH_BYTES = 32 * 1024, /* a batch ends early if its items have so many */
+    RUN_DEAR = 16,           /* if a run is longer, the log gets more reserve */
+    RUN_MAX_EARLY = 48       /* longer runs are used only if nothing else helps */
 };
 
 /* Returns the live and dead bytes of a closed segment. A few unused bytes at its end do not count, because
@@ -144,7 +145,7 @@ static uint32_t work(struct shard *s)
         item_ref ref;
         uint64_t hash;
     } batch[BATCH];
-    uint32_t n = 0, from = c->source_at;
+    uint32_t n = 0, live = 0, from = c->source_at;
 
     if (!is_same(s, c->source, c->source_generation)) {
         compact_forget(s, 0); /* the segment was freed in the meantime, and maybe its neighbours, too */
@@ -153,7 +154,7 @@ static uint32_t work(struct shard *s)
     segment_note_compaction(&s->log, c->source);
     const struct segment *g = &s->log.segments[c->source];
     uint32_t next = g->newer;
-    while (n < BATCH && c->source_at < g->used) {
+    while (n < BATCH && live < BATCH_BYTES && c->source_at < g->used) {
         item_ref ref = segment_ref(&s->log, c->source, c->source_at);
         struct item_shape shape;
         item_read(segment_item(&s->log, ref), &shape);
@@ -163,6 +164,7 @@ static uint32_t work(struct shard *s)
         batch[n].ref = ref;
         batch[n].hash = shard_hash_of(s, ref);
         shard_prefetch_bucket(s, batch[n].hash);
+        live += shape.size;
         n++;
     }
     uint32_t passed = c->source_at - from;

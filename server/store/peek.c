@@ -509,3 +509,18 @@ enum peek_status store_look(struct store *store, struct store_local *local, cons
 {
     return peek_at(store, local, key, now, count_hit, false, peek);
 }
+
+bool peek_packed(struct shard *s, const struct key *key, struct store_peek *peek)
+{
+    uint64_t shape = atomic_load_explicit(&s->index.shape, memory_order_acquire);
+    struct bucket *home = home_bucket(s, shape, key->hash);
+    uint32_t version = atomic_load_explicit(&home->version, memory_order_acquire);
+    struct sight sight;
+
+    if ((version & 1) != 0 || look(s, home, key, &sight) != SEEN_ITEM || !item_is_packed(&sight.shape))
+        return false;
+    remember_seen(peek, &s->index, shape, home, version);
+    peek->value = sight.item + sight.shape.key_at + sight.shape.key_len;
+    peek->len = sight.shape.value_len;
+    return store_peek_ok(peek);
+}

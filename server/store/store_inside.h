@@ -118,13 +118,14 @@ enum { THAWS_MOST = 64 };
 
 /* What a worker needs for repack.h. */
 struct repacking {
-    uint32_t turn;             /* the shard in which the worker has packed last */
-    uint64_t left_plain;       /* bytes that it has stored since it last found nothing to pack */
-    int64_t debt;              /* bytes that it has to pack even if it has no time left */
-    uint64_t unpack_ticks;     /* all time that its reads have needed for unpacking */
-    bool thaws;                /* its reads choose values to be made plain */
-    uint32_t passed;           /* reads that could have chosen one */
-    struct long_job *long_job; /* NULL unless the worker has packed a long value lately */
+    uint32_t turn;              /* the shard in which the worker has packed last */
+    uint64_t left_plain;        /* bytes that it has stored since it last found nothing to pack */
+    int64_t debt;               /* bytes that it has to pack even if it has no time left */
+    uint64_t unpack_ticks;      /* all time that its reads have needed for unpacking */
+    bool thaws;                 /* its reads choose values to be made plain */
+    uint32_t passed;            /* reads that could have chosen one */
+    struct long_job *long_job;  /* NULL unless the worker has packed a long value lately */
+    struct unpack_ahead *ahead; /* the same for unpacking */
     uint32_t chosen_len;
     struct {
         uint64_t hash;

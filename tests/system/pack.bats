@@ -256,3 +256,7 @@ has_plain_copies() { read_pages && [ "$(info packed_plain_copies_bytes)" -gt 100
     PORT=$MC_PORT read_pages --value-size 250000 --keys 60 --requests 100 --protocol memcache --multiget 4 >/dev/null
     eventually has_packed 60
 }
+
+@test "reads that wait for long pages keep their order, and count once" {
+    python3 "$BATS_TEST_DIRNAME/pack/long_reads.py"
+}

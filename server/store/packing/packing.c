@@ -8,6 +8,7 @@
 #include "server/pack/popular.h"
 #include "server/store/edit_inside.h"
 #include "server/store/packing/plain_copies.h"
+#include "server/store/packing/unpack_ahead.h"
 
 /* ---- values that never become smaller ---- */
 
@@ -246,14 +247,19 @@ static struct slice find_popular(struct store_local *local, unsigned number, uin
 
 /* The same for a large value. If there is no copy, *is_wanted says whether to make one. This takes a lock and
  * compares the packed bytes, so its time counts as unpacking: a saturated worker thaws these values, too. */
-static struct slice find_copy(struct store_local *local, const struct packed_value *packed,
+static struct slice find_copy(struct store_local *local, const struct packed_value *packed, size_t len,
                               struct blob **blob, bool *is_wanted)
 {
     enum { PINNED_LEAST = 32 * 1024 }; /* shorter replies are copied faster than they are sent from a blob */
     uint64_t began = ticks_now();
-    struct plain_copy copy =
-        plain_copies_find(shard_of(local->store, packed->key_hash)->packing.copies, packed, is_wanted);
+    struct plain_copies *copies = shard_of(local->store, packed->key_hash)->packing.copies;
+    struct plain_copy copy = plain_copies_find(copies, packed, is_wanted);
 
+    if (copy.blob == NULL && len >= UNPACK_AHEAD_MIN) {
+        copy = unpack_ahead_find(local, packed);
+        if (copy.blob != NULL && *is_wanted)
+            plain_copies_share(copies, packed, copy);
+    }
     if (copy.blob != NULL && (blob == NULL || copy.value.len < PINNED_LEAST)) {
         copy.value = packer_hold(local->packer, copy.value);
         blob_unpin(&copy.blob);
@@ -283,6 +289,7 @@ bool __attribute__((noinline)) packing_unpack_seen(struct store_local *local, co
     struct slice value;
     unsigned number;
     uint64_t era;
+    size_t len;
     bool ok, is_large, is_wanted = false;
 
     /* If a writer has reused the place of the item, its flags may be wrong, and there may be no packer at
@@ -290,7 +297,8 @@ bool __attribute__((noinline)) packing_unpack_seen(struct store_local *local, co
     if (!store_peek_ok(peek))
         return false;
     number = packer_take(local->packer, peek->value, peek->len);
-    is_large = peek->len >= PACK_HEADER && peek->len + packed_length(peek->value) > POPULAR_BYTES_MAX;
+    len = peek->len >= PACK_HEADER ? packed_length(peek->value) : 0;
+    is_large = peek->len + len > POPULAR_BYTES_MAX;
     /* If the item still exists after this, so does its dictionary, and each earlier one with the same number
      * is counted here. */
     era = atomic_load_explicit(&store->training.freed, memory_order_acquire);
@@ -298,7 +306,7 @@ bool __attribute__((noinline)) packing_unpack_seen(struct store_local *local, co
         return false;
     packed.dictionary = era * PACK_NUMBERS + number;
     packed.bytes = packer_taken(local->packer);
-    value = is_large ? find_copy(local, &packed, may_pin ? &peek->blob : NULL, &is_wanted)
+    value = is_large ? find_copy(local, &packed, len, may_pin ? &peek->blob : NULL, &is_wanted)
                      : find_popular(local, number, era);
     if (value.len != 0) {
         if (is_large && local->repacking.thaws && hot != 0)

@@ -4,7 +4,8 @@
  * it (repack.h). When the shard gets other dictionaries, all its items wait. So the old dictionaries soon
  * have no items left, and their memory can be freed.
  *
- * The caller holds the shard's lock. Only packing_unpack_seen() is for readers without it. */
+ * The caller holds the shard's lock. Only peek_packed() and packing_unpack_seen() are for readers without it.
+ */
 #ifndef CORRAL_PACKING_H
 #define CORRAL_PACKING_H
 
@@ -72,6 +73,9 @@ static inline size_t packing_room(const struct shard *s, size_t key_len)
 /* Returns the plain value of an item, which stays valid until the shard unpacks another one. */
 struct slice packing_unpack(struct shard *s, struct slice packed);
 
+/* In peek.c. If the key has a packed value, describes it as it is stored, without a lock and without any
+ * other effect. It may have expired. Also returns false if a writer is changing its bucket. */
+bool peek_packed(struct shard *s, const struct key *key, struct store_peek *peek);
 /* Unpacks a value that was found without a lock. `peek` describes it as it is stored. `hot` is its item if
  * this has many hits, otherwise 0. Returns false if a writer has changed the item. Then the reader has to
  * search again. With `may_pin`, the value may be in a blob afterwards: then peek->blob is set. */

@@ -74,6 +74,19 @@ static struct plain_copy pin_hot(struct plain_copies *c, const struct packed_val
     return copy;
 }
 
+static bool is_hot(struct plain_copies *c, uint64_t key_hash)
+{
+    _Atomic(struct entry *) *place = hot_place(c, key_hash);
+    const struct entry *e = atomic_load(place);
+    bool is_found;
+
+    if (e == NULL || !hazard_begin(e))
+        return false;
+    is_found = atomic_load(place) == e && e->key_hash == key_hash;
+    hazard_end();
+    return is_found;
+}
+
 /* ---- the set, with its lock ---- */
 
 /* Returns true if the entry was hot. */
@@ -260,22 +273,38 @@ struct plain_copy plain_copies_find(struct plain_copies *c, const struct packed_
     return (struct plain_copy){0};
 }
 
+bool plain_copies_have(struct plain_copies *c, uint64_t key_hash)
+{
+    if (is_hot(c, key_hash))
+        return true;
+    LOCKED(&c->lock);
+    return c->buckets != NULL && *link_to(c, key_hash) != NULL;
+}
+
+void plain_copies_share(struct plain_copies *c, const struct packed_value *value, struct plain_copy copy)
+{
+    struct entry *e = malloc(sizeof *e);
+
+    if (e == NULL)
+        return;
+    blob_pin(copy.blob);
+    *e = (struct entry){.copy = copy, .key_hash = value->key_hash, .dictionary = value->dictionary};
+    if (insert(c, e))
+        return;
+    blob_unpin(&copy.blob);
+    free(e);
+}
+
 void plain_copies_add(struct plain_copies *c, const struct packed_value *value, struct slice plain)
 {
     struct blob *blob = blob_new(plain.len + value->bytes.len);
-    struct entry *e = malloc(sizeof *e);
 
-    if (blob != NULL && e != NULL) {
-        memcpy(blob->data, plain.data, plain.len);
-        memcpy(blob->data + plain.len, value->bytes.data, value->bytes.len);
-        *e = (struct entry){.copy = {blob, {blob->data, plain.len}},
-                            .key_hash = value->key_hash,
-                            .dictionary = value->dictionary};
-        if (insert(c, e))
-            return;
-    }
+    if (blob == NULL)
+        return;
+    memcpy(blob->data, plain.data, plain.len);
+    memcpy(blob->data + plain.len, value->bytes.data, value->bytes.len);
+    plain_copies_share(c, value, (struct plain_copy){blob, {blob->data, plain.len}});
     blob_unpin(&blob);
-    free(e);
 }
 
 void plain_copies_round(struct plain_copies *c, size_t limit)

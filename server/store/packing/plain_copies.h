@@ -43,6 +43,11 @@ void plain_copies_free(struct plain_copies **copies);
 struct plain_copy plain_copies_find(struct plain_copies *copies, const struct packed_value *value,
                                     bool *is_wanted);
 void plain_copies_add(struct plain_copies *copies, const struct packed_value *value, struct slice plain);
+/* The same for a blob that consists of the plain value and the packed bytes. It gets one more pin. */
+void plain_copies_share(struct plain_copies *copies, const struct packed_value *value,
+                        struct plain_copy copy);
+/* Returns true if the key has a copy, which may be of an older value. This does not count as a read. */
+bool plain_copies_have(struct plain_copies *copies, uint64_t key_hash);
 /* Sets the limit in bytes, and drops the copies that exceed it or are idle. Call it regularly. */
 void plain_copies_round(struct plain_copies *copies, size_t limit);
 

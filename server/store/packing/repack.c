@@ -197,6 +197,11 @@ static bool has_long_job(const struct store_local *local)
     return local->repacking.long_job != NULL && local->repacking.long_job->shard != NULL;
 }
 
+bool store_packs_long_values(const struct store_local *local)
+{
+    return local->repacking.long_job != NULL;
+}
+
 void repack_free(struct store_local *local)
 {
     struct long_job *l = local->repacking.long_job;

@@ -18,6 +18,8 @@ enum store_pack_need store_pack_need(const struct store_local *local);
  * if there are more. Also call it from time to time without a need, for the values of other workers and for
  * new dictionaries. */
 bool store_pack(struct store_local *local, instant now, unsigned budget_us);
+/* Returns true if the worker has packed a long value lately. Each step of one takes longer than a request. */
+bool store_packs_long_values(const struct store_local *local);
 
 /* keep-memory counts packed bytes. So keys that are loaded or restored may fit only if they are packed, and
  * they come faster than the thread for dictionaries notices this. If the kept items use nearly all of

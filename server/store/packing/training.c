@@ -11,6 +11,7 @@
 #include "server/store/packing/packing.h"
 #include "server/store/packing/plain_copies.h"
 #include "server/store/packing/repack.h"
+#include "server/store/packing/unpack_ahead.h"
 
 enum {
     GROWN = 4,           /* how many times more items make it worth training again */
@@ -64,6 +65,7 @@ void training_remove(struct store_local *local)
         }
     pthread_mutex_unlock(&t->lock);
     repack_free(local);
+    unpack_ahead_free(local);
     packer_free(&local->packer);
     popular_free(&local->popular);
 }
@@ -275,21 +277,59 @@ static uint64_t plain_bytes(const struct scan_item *item)
     return fits ? item->len : 0;
 }
 
+enum { POSTPONED_MAX = 32 };
+
 struct taking {
     struct sample *sample;
     const struct dictionaries *now;
     unsigned depth;
     const uint32_t *prefix; /* NULL: all */
+    unsigned postponed_len;
+    struct postponed {
+        uint8_t *packed;
+        size_t len;
+        const struct dictionary *now;
+    } postponed[POSTPONED_MAX];
 };
+
+/* Copies a long packed value, so that it can be unpacked when its shard is no longer locked. */
+static bool postpone(struct taking *t, const struct scan_item *item, const struct dictionary *now)
+{
+    struct postponed *p = t->postponed + t->postponed_len;
+
+    if (item->unpacks == NULL || item->len <= PACK_VALUE_LONG || t->postponed_len == POSTPONED_MAX ||
+        (p->packed = malloc(item->stored.len)) == NULL)
+        return false;
+    memcpy(p->packed, item->stored.data, item->stored.len);
+    p->len = item->stored.len;
+    p->now = now;
+    t->postponed_len++;
+    return true;
+}
+
+/* Their dictionaries still exist, because only the thread that does the round frees any. */
+static void take_postponed(struct store *store, struct packer *packer, struct taking *t)
+{
+    for (struct postponed *p = t->postponed; p < t->postponed + t->postponed_len; p++) {
+        unsigned number = packer_take(packer, p->packed, p->len);
+
+        sample_add(t->sample, packer_unpack(packer, numbered(store, number)), p->now);
+        free(p->packed);
+    }
+    t->postponed_len = 0;
+}
 
 static void take_value(void *arg, const struct scan_item *item)
 {
-    const struct taking *t = arg;
+    struct taking *t = arg;
+    const struct dictionary *now;
 
     if (sample_is_full(t->sample) || plain_bytes(item) == 0 ||
         (t->prefix != NULL && prefix_hash(item->key, t->depth) != *t->prefix))
         return;
-    sample_add(t->sample, scan_value(item), dictionaries_find(t->now, prefix_hash(item->key, t->now->depth)));
+    now = dictionaries_find(t->now, prefix_hash(item->key, t->now->depth));
+    if (!postpone(t, item, now))
+        sample_add(t->sample, scan_value(item), now);
 }
 
 /* Takes values from all over the store, or only those of one prefix. */
@@ -297,12 +337,14 @@ static void take_sample(struct store *store, struct trainer *t, struct sample *s
                         const uint32_t *prefix)
 {
     enum { STEP = 8, TRIES = 4000 };
-    struct taking taking = {sample, &t->current, depth, prefix};
+    struct taking taking = {.sample = sample, .now = &t->current, .depth = depth, .prefix = prefix};
 
     sample_clear(sample);
-    for (unsigned i = 0; i < TRIES && !sample_is_full(sample); i++)
+    for (unsigned i = 0; i < TRIES && !sample_is_full(sample); i++) {
         (void)store_scan(store, STORE_ALL_DATABASES, random_place(store, &t->rng), STEP, clock_items(),
                          take_value, &taking);
+        take_postponed(store, t->packer, &taking);
+    }
 }
 
 /* ---- training ---- */

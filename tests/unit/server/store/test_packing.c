@@ -18,6 +18,7 @@
 #include "server/store/item.h"
 #include "server/store/packing/plain_copies.h"
 #include "server/store/packing/repack.h"
+#include "server/store/packing/unpack_ahead.h"
 #include "server/store/store_inside.h"
 
 enum { KEYS = 4000, VALUE_MAX = 70000, MIB = 1 << 20 };
@@ -590,6 +591,103 @@ static void anything_may_happen_between_the_steps_of_a_page(void **state)
     rig_free(r);
 }
 
+static uint64_t queue_key(struct rig *r, const char *name)
+{
+    struct key key = store_key(r->store, slice_of(name));
+
+    return unpack_ahead_add(r->local, &key);
+}
+
+static struct slice put_packed_page(struct rig *r, const char *name)
+{
+    struct slice page = page_of(r, 200000);
+
+    put(r->store, r->local, name, page);
+    tend(r);
+    return page;
+}
+
+static struct rig *rig_that_unpacks_ahead(void)
+{
+    struct rig *r = packed_rig(64 * MIB, "adaptive");
+
+    assert_false(unpack_ahead_is_on(r->local));
+    assert_value(r, "first", put_packed_page(r, "first"));
+    assert_true(unpack_ahead_is_on(r->local));
+    return r;
+}
+
+static unsigned count_steps(struct rig *r, uint64_t ticket)
+{
+    unsigned steps = 0;
+
+    while (unpack_ahead_step(r->local, ticket))
+        steps++;
+    return steps;
+}
+
+static void a_read_uses_the_page_that_was_unpacked_ahead(void **state)
+{
+    struct rig *r = rig_that_unpacks_ahead();
+    struct slice page = put_packed_page(r, "page");
+    struct key key = store_key(r->store, slice_of("page"));
+    uint64_t ticket = queue_key(r, "page");
+    struct store_peek peek;
+
+    (void)state;
+    assert_int_equal(queue_key(r, "page"), ticket);
+    assert_int_equal(queue_key(r, "missing"), 0);
+    assert_true(queue_key(r, "first") > ticket);
+    assert_int_equal(count_steps(r, ticket), 12);
+    assert_int_equal(store_peek(r->store, r->local, &key, r->now, true, &peek), PEEK_BLOB);
+    assert_false(peek.fetched);
+    assert_true(slice_equals((struct slice){peek.value, peek.len}, page));
+    blob_unpin(&peek.blob);
+    rig_free(r);
+}
+
+static void anything_may_happen_while_a_page_is_unpacked_ahead(void **state)
+{
+    struct rig *r = rig_that_unpacks_ahead();
+    struct slice page = put_packed_page(r, "read");
+    uint64_t ticket;
+
+    (void)state;
+    assert_true(unpack_ahead_step(r->local, queue_key(r, "read")));
+    assert_value(r, "read", page);
+
+    assert_true(unpack_ahead_step(r->local, ticket = queue_key(r, "first")));
+    page = put_packed_page(r, "first");
+    (void)count_steps(r, ticket);
+    assert_value(r, "first", page);
+
+    (void)put_packed_page(r, "flushed");
+    assert_true(unpack_ahead_step(r->local, ticket = queue_key(r, "flushed")));
+    store_flush(r->store);
+    (void)store_train(r->store, false);
+    assert_int_equal(stats_of(r).dictionary_bytes, 0);
+    assert_int_equal(count_steps(r, ticket), 11);
+    rig_free(r);
+}
+
+static void pages_that_nobody_reads_are_limited_and_dropped(void **state)
+{
+    struct rig *r = rig_that_unpacks_ahead();
+    uint64_t before = blob_bytes_total();
+
+    (void)state;
+    for (char name[] = "a"; name[0] <= 'h'; name[0]++) {
+        (void)put_packed_page(r, name);
+        (void)unpack_ahead_step(r->local, queue_key(r, name));
+    }
+    assert_in_range(blob_bytes_total() - before, MIB / 2, MIB);
+    for (unsigned i = 0; i < UNPACK_AHEAD_IDLE_TICKS; i++)
+        unpack_ahead_tick(r->local);
+    assert_int_equal(blob_bytes_total(), before);
+    assert_false(unpack_ahead_is_on(r->local) || unpack_ahead_step(r->local, 1));
+    rig_free(r);
+}
+
 /* Packed, these pages are longer than the other items of the log may be. */
 static void a_full_store_keeps_long_pages_packed(void **state)
 {
@@ -930,6 +1028,9 @@ int main(int argc, char **argv)
         cmocka_unit_test(one_request_stores_more_than_fits_plain),
         cmocka_unit_test(pages_are_packed_and_thawed),
         cmocka_unit_test(anything_may_happen_between_the_steps_of_a_page),
+        cmocka_unit_test(a_read_uses_the_page_that_was_unpacked_ahead),
+        cmocka_unit_test(anything_may_happen_while_a_page_is_unpacked_ahead),
+        cmocka_unit_test(pages_that_nobody_reads_are_limited_and_dropped),
         cmocka_unit_test(a_full_store_keeps_long_pages_packed),
         cmocka_unit_test(a_useless_dictionary_is_not_made_again_at_once),
         cmocka_unit_test(a_long_value_that_is_changed_in_place_stays_plain),
