@@ -30,7 +30,7 @@ ifneq ($(OTHER_GOALS)$(ONLY)$(DEPS),test)
 DEPS_TEST += bats nftables python3-yaml git
 DEPS_CLIENTS += python3-memcache python3-celery python3-rq python3-channels-redis python3-tooz ruby-sidekiq \
                 php-cli php-redis php-memcached php-illuminate-cache php-illuminate-redis php-symfony-cache \
-                ruby ruby-redis ruby-dalli ruby-activesupport prometheus-redis-exporter
+                ruby ruby-redis ruby-dalli ruby-activesupport prometheus-redis-exporter composer php-zip python3-pip
 # podman and the packages behind it are for tests/system/compose.bats.
 DEPS_TOOLS = clang clang-format cppcheck libclang-rt-14-dev debhelper \
              podman runc netavark aardvark-dns iptables docker-compose shellcheck shfmt flake8 mypy nodejs

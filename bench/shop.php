@@ -113,7 +113,7 @@ function measure(string $name, array $command, string $class, int $port): array
 $policy = ['--maxmemory', '1gb', '--maxmemory-policy', 'noeviction', '--port', (string) $port];
 $rows = [
     measure('redis, as Symfony does it', ['redis-server', '--save', '', ...$policy], RedisTagAwareAdapter::class, $port),
-    measure('Corral with the adapter', [$corrald, '--memcache-port', '0', '--threads', '1', ...$policy], App\Cache\CorralTagAwareAdapter::class, $port),
+    measure('Corral with the adapter', [$corrald, '--memcache-port', '0', '--threads', '1', ...$policy], Corral\Symfony\CorralTagAwareAdapter::class, $port),
 ];
 echo "| Server | Drop 1,000 pages | another client waits | Drop 33,000 pages | another client waits | Lists of dead pages, after two days |\n|---|---|---|---|---|---|\n";
 foreach ($rows as $row) {

@@ -133,3 +133,15 @@ node_script()
     serve --lease-min-ms 60000 --lease-default-ms 60000 --lease-max-ms 60000
     passes node "$MODULES/shared_polls.mjs"
 }
+
+@test "cached() takes each kind of client of node-redis" {
+    sentinel_port=$(free_port)
+    start_cluster 1 --sentinel-port "$sentinel_port" --sentinel-replica-port "$(free_port)" --lease-max-ms 600000
+    REDIS_PORT=$PORT CLUSTER_PORT=${CLIENT_PORTS[0]} passes node "$MODULES/cached_clients.mjs" "$sentinel_port"
+}
+
+@test "cached() works with a Redis server" {
+    needs redis-server
+    needs memcached
+    CLIENTS_AGAINST=real node_script cached_clients.mjs
+}

@@ -241,7 +241,7 @@ plays()
                 while (sub(/[^\/.]+\/\.\.\//, "", target));
                 print target ~ /#/ && !(target in headings) ? "nowhere" : target, page ":" link
             }
-        }' *.md docs/*.md docs/adapters/*.md cluster/*.md server/*/*.md server/*/*/*.md tests/*/*.md bench/*.md bench/*/*.md >"$BATS_TEST_TMPDIR/links"
+        }' *.md docs/*.md docs/adapters/*.md docs/adapters/*/*.md cluster/*.md server/*/*.md server/*/*/*.md tests/*/*.md bench/*.md bench/*/*.md >"$BATS_TEST_TMPDIR/links"
     while read -r target link; do
         [ -e "${target%%#*}" ] || lost="$lost $link"
     done <"$BATS_TEST_TMPDIR/links"

@@ -5,7 +5,7 @@
 // of items, a tag needs no list of its items, and no request reads the tags. On a redis server, this class does exactly
 // what RedisStore does.
 
-namespace App\Cache;
+namespace Corral\Laravel;
 
 use Illuminate\Cache\RedisStore;
 use Illuminate\Cache\TaggedCache;
@@ -177,5 +177,15 @@ class CorralStore extends RedisStore
         }
 
         return $this->isCorral;
+    }
+}
+
+// The name in version 1.0. An autoloader also expects this name if the file is copied into an application.
+
+namespace App\Cache;
+
+if (!class_exists(CorralStore::class, false)) {
+    class CorralStore extends \Corral\Laravel\CorralStore
+    {
     }
 }

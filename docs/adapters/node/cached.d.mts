@@ -6,12 +6,17 @@ export interface Client {
   set(key: string, value: string, unit: 'EX', seconds: number): Promise<unknown>;
 }
 
+/** A client, pool, cluster or sentinel of node-redis. The arguments of sendCommand() differ between them. */
+export interface NodeRedisClient {
+  sendCommand(...args: never[]): Promise<unknown>;
+}
+
 /**
  * Returns the value of `key`. If it is missing, one caller of all processes runs `load`, and stores the result for
  * `seconds`. If `load` finds nothing, the key is cached as absent, and the result is null.
  */
 export function cached(
-  redis: Client,
+  redis: Client | NodeRedisClient,
   key: string,
   seconds: number,
   load: () => string | null | undefined | PromiseLike<string | null | undefined>,

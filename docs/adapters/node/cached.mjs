@@ -1,11 +1,11 @@
-// One query for a missing key, for applications that use ioredis with a single connection.
+// One query for a missing key, for applications that use ioredis or node-redis with a single connection.
 //
 //   const html = await cached(redis, 'page:1', 60, () => renderPage(1));
 //
 // One caller, of all processes together, loads the value. The others poll, so they never hold up the connection.
 // If the key is deleted in the meantime, the value is not stored, because it may be old. For the same reason, callers
 // share only their polls, and never the result of load().
-// If load() throws, its caller gets the error, and the next caller loads the value. Errors of ioredis are thrown, too.
+// If load() throws, its caller gets the error, and the next caller loads the value. Errors of the client are thrown, too.
 
 const POLL_MS = 20;
 
@@ -21,9 +21,9 @@ export async function cached(redis, key, seconds, load) {
     const value = asStored(await load());
     if (lease.state === 'granted') {
       const flags = value === null ? ['NEGATIVE'] : [];
-      await redis.call('SETLEASE', prefixed(redis, key), lease.token, value ?? '', 'EX', seconds, ...flags);
+      await send(redis, 'SETLEASE', key, lease.token, value ?? '', 'EX', seconds, ...flags);
     } else if (value !== null) {
-      await redis.set(key, value, 'EX', seconds);
+      await (isIoredis(redis) ? redis.set(key, value, 'EX', seconds) : send(redis, 'SET', key, value, 'EX', seconds));
     }
     return value;
   } catch (error) {
@@ -58,12 +58,12 @@ function poll(redis, key) {
 async function getLease(redis, key) {
   const askedAt = performance.now();
   try {
-    const reply = await redis.call('GETLEASE', prefixed(redis, key));
+    const reply = await send(redis, 'GETLEASE', key);
     if (!Array.isArray(reply)) return { ...reply, askedAt };
     return { ...Object.fromEntries(reply.flatMap((word, i) => (i % 2 === 0 ? [[word, reply[i + 1]]] : []))), askedAt };
   } catch (error) {
     if (!/unknown command/i.test(error.message)) throw error;
-    const value = await redis.get(key);
+    const value = await (isIoredis(redis) ? redis.get(key) : send(redis, 'GET', key));
     return { state: value === null ? 'missing' : 'live', value };
   }
 }
@@ -72,10 +72,26 @@ async function getLease(redis, key) {
 function release(redis, key, lease) {
   // If the lease has expired, another caller may have the next one.
   const held = lease.state === 'granted' && performance.now() - lease.askedAt < lease['lease-ms'];
-  if (held) redis.call('INVALIDATE', prefixed(redis, key)).catch(() => {});
+  if (held) send(redis, 'INVALIDATE', key).catch(() => {});
 }
 
-/** ioredis adds its keyPrefix only in the commands that it knows. Without this, del() would delete another key. */
+function isIoredis(redis) {
+  return typeof redis?.call === 'function';
+}
+
+function send(redis, command, key, ...rest) {
+  if (isIoredis(redis)) return redis.call(command, prefixed(redis, key), ...rest);
+  if (typeof redis?.sendCommand !== 'function') throw new TypeError('cached(): pass a client of ioredis or node-redis');
+  const words = [command, prefixed(redis, key), ...rest].map((word) => (Buffer.isBuffer(word) ? word : String(word)));
+  const options = { typeMapping: {} }; // the application may have chosen Buffers or Maps for its own replies
+  const isReadOnly = false;
+  if (redis.nodeClient) return redis.sendCommand(words[1], isReadOnly, words, options); // createCluster()
+  if (redis.getMasterNode) return redis.sendCommand(isReadOnly, words, options); // createSentinel()
+  return redis.sendCommand(words, options);
+}
+
+/** The libraries add their keyPrefix only in the commands that they know. Without this, del() would delete another key. */
 function prefixed(redis, key) {
-  return redis.options?.keyPrefix ? redis.options.keyPrefix + key : key;
+  const prefix = redis.options?.keyPrefix ?? redis._keyPrefix; // the pools and clusters of node-redis have no `options`
+  return prefix ? prefix + key : key;
 }

@@ -1,3 +1,5 @@
+// An example to copy into your application. Corral's tests neither compile nor run it.
+//
 // Spring's @CacheEvict(allEntries = true), by one command of Corral for any number of keys. Spring itself sends KEYS
 // or SCAN, and then deletes each key. On a redis server, this class uses SCAN, too.
 //

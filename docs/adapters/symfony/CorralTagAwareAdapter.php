@@ -5,7 +5,7 @@
 // nothing is left over when items expire, and every eviction policy is allowed. On a redis server, this class does
 // exactly what RedisTagAwareAdapter does.
 
-namespace App\Cache;
+namespace Corral\Symfony;
 
 use Symfony\Component\Cache\Adapter\RedisTagAwareAdapter;
 use Symfony\Component\Cache\CacheItem;
@@ -126,5 +126,15 @@ class CorralTagAwareAdapter extends RedisTagAwareAdapter
         }
 
         return $this->isCorral;
+    }
+}
+
+// The name in version 1.0. An autoloader also expects this name if the file is copied into an application.
+
+namespace App\Cache;
+
+if (!class_exists(CorralTagAwareAdapter::class, false)) {
+    class CorralTagAwareAdapter extends \Corral\Symfony\CorralTagAwareAdapter
+    {
     }
 }

@@ -24,7 +24,7 @@ $node = ['host' => '127.0.0.1', 'port' => REDIS_PORT, 'database' => 1, 'timeout'
 $redis = new RedisManager(null, 'phpredis', ['default' => $node, 'cache' => ['database' => 2] + $node, 'away' => ['port' => AWAY_PORT] + $node]);
 if (($argv[1] ?? '') === 'adapter') {
     require __DIR__ . '/../../../docs/adapters/laravel/CorralStore.php';
-    $cache = new Repository(new App\Cache\CorralStore($redis, 'laravel'));
+    $cache = new Repository(new Corral\Laravel\CorralStore($redis, 'laravel'));
 } else {
     $cache = new Repository(new RedisStore($redis, 'laravel'));
 }
@@ -105,11 +105,11 @@ life(
         same('and when it is done', $redis->funnel('reports')->limit(1)->block(0)->then(fn() => 'next'), 'next');
     },
     function () use ($cache, $redis) {
-        if (!$cache->getStore() instanceof App\Cache\CorralStore) {
+        if (!$cache->getStore() instanceof Corral\Laravel\CorralStore) {
             return;
         }
         foreach ([[], ['connection' => 'cache', 'lock_connection' => 'default']] as $i => $config) {
-            $configured = new Repository(App\Cache\CorralStore::fromConfig($redis, $config, 'shop'));
+            $configured = new Repository(Corral\Laravel\CorralStore::fromConfig($redis, $config, 'shop'));
             $configured->lock("payment$i", 100)->get();
             $configured->flush();
             same('a lock after a flush', $configured->lock("payment$i", 100)->get(), false);
@@ -121,7 +121,7 @@ life(
         same('resetTag', $tagged->get('page'), null);
         same('flush of no tags', $cache->tags([])->flush(), true);
         try {
-            $away = new Repository(App\Cache\CorralStore::fromConfig($redis, ['connection' => 'away']));
+            $away = new Repository(Corral\Laravel\CorralStore::fromConfig($redis, ['connection' => 'away']));
             same('flush without a node', $away->tags('shoes')->flush(), 'an exception');
         } catch (RedisException) {
         }

@@ -26,7 +26,7 @@ if (($argv[2] ?? '') === 'newer') {
 $client = RedisAdapter::createConnection('redis://127.0.0.1:' . REDIS_PORT . '/1', ['timeout' => 10]);
 if (($argv[1] ?? '') === 'adapter') {
     require __DIR__ . '/../../../docs/adapters/symfony/CorralTagAwareAdapter.php';
-    $pool = new App\Cache\CorralTagAwareAdapter($client, 'site', 300);
+    $pool = new Corral\Symfony\CorralTagAwareAdapter($client, 'site', 300);
 } else {
     $pool = new RedisTagAwareAdapter($client, 'site', 300);
 }
@@ -82,7 +82,7 @@ life(
         $other = new (get_class($pool))($client, 'other');
         make($other, 'page', 'x', ['shared']);
         make($pool, 'page', 'x', ['shared']);
-        $many = $pool instanceof App\Cache\CorralTagAwareAdapter ? array_map('strval', range(1, 1500)) : [];
+        $many = $pool instanceof Corral\Symfony\CorralTagAwareAdapter ? array_map('strval', range(1, 1500)) : [];
         same('invalidate many tags', $pool->invalidateTags([...$many, 'shared']), true);
         same('the last of them', $found('page'), false);
         same('the same tag in another pool', $other->hasItem('page'), true);
