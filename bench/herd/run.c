@@ -15,6 +15,7 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/timerfd.h>
+#include <time.h>
 #include <unistd.h>
 
 /* Only few events are handled at a time. So a client that must load a value does not wait until a thousand
@@ -22,6 +23,8 @@
 enum { EVENTS_PER_TURN = 64, ALARMS_PER_TURN = 32 };
 enum { WAIT_MS = 100, REQUEST_SLACK_BYTES = 1024 };
 static const int64_t DRAIN_NS = 10 * SECOND_NS; /* how long the last reads may take, in addition to a load */
+/* Without a rule, Corral lets nobody wait in the first second after a delete. The keys must count as new. */
+static const struct timespec AFTER_CLEARING = {.tv_sec = 1, .tv_nsec = 50000000};
 
 /* ---- the loop ----------------------------------------------------------- */
 
@@ -208,6 +211,7 @@ static bool open_parties(struct run *run)
     for (uint32_t i = o->clients; i < run->party_count; i++)
         if (!clear_keys(run, &run->parties[i]))
             return false;
+    nanosleep(&AFTER_CLEARING, NULL);
     return true;
 }
 

@@ -192,3 +192,9 @@ spells()
     [ "$status" = 0 ]
     [[ "$output" == *"--kill-filler"* ]]
 }
+
+@test "the deletes with which a run begins do not turn off the protection without a rule" {
+    start_node
+    "$CORRAL_BIN/corral-load" herd --port "$PORT" --clients 100 --keys 1 --reads 1 --fill-ms 1000
+    [ "$(info herd_parked)" -gt 0 ]
+}
