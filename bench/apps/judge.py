@@ -1,35 +1,53 @@
 """judge.py - compares each setup with Redis or memcached. README.md lists the limits."""
 from collections.abc import Iterator
 from statistics import mean
+from typing import NamedTuple
 
 from results import (REFERENCE, Pages, Results, Setup, errors, largest_stampede, lost_edits, p99_ms, queries, slowest_ms,
                      stale_pages, together)
 from rows import Row
 
-# Three seeds may agree by chance, but no measurement is more exact than this.
-LEAST_NOISE = {queries: 1, stale_pages: 1, p99_ms: 25}
+# Redis's three seeds may agree by chance, but no measurement is more exact than this.
+RESOLUTION = {queries: 1, stale_pages: 1, p99_ms: 25}
 
 
-def limits(row: Row, setup: Setup, ours: list[Pages], theirs: list[Pages]) -> Iterator[tuple[str, float, float]]:
-    """Yields the name, the value and the limit of each figure."""
-    for figure in errors, lost_edits:
-        yield figure.__name__, figure(together(ours)), figure(together(theirs))
+class Figure(NamedTuple):
+    name: str
+    value: float
+    limit: float
+    is_within_resolution: bool = False
+
+    def __str__(self) -> str:
+        return f"{self.name} is {self.value:.4g}, and the limit is {self.limit:.4g}"
+
+
+def figures(row: Row, setup: Setup, ours: list[Pages], theirs: list[Pages]) -> Iterator[Figure]:
+    for measure in errors, lost_edits:
+        yield Figure(measure.__name__, measure(together(ours)), measure(together(theirs)))
     if not setup.has_rule:
-        for figure, least_noise in LEAST_NOISE.items():
-            seeds = [figure(pages) for pages in theirs]
-            yield f"{figure.__name__} per seed", mean(map(figure, ours)), max(seeds) + max(max(seeds) - min(seeds), least_noise)
+        for measure, resolution in RESOLUTION.items():
+            value, seeds = mean(map(measure, ours)), [measure(pages) for pages in theirs]
+            noise = max(seeds) - min(seeds)
+            yield Figure(f"{measure.__name__} per seed", value, mean(seeds) + noise, value <= mean(seeds) + resolution)
     elif row.can_wait:
-        yield "largest_stampede", max(map(largest_stampede, ours)), row.queries_max
+        yield Figure("largest_stampede", max(map(largest_stampede, ours)), row.queries_max)
     query_ms = 1000 * max(page.visit.query_s for page in together(theirs))
-    yield "slowest_ms", slowest_ms(together(ours)), slowest_ms(together(theirs)) + query_ms
+    yield Figure("slowest_ms", slowest_ms(together(ours)), slowest_ms(together(theirs)) + query_ms)
+
+
+def over_limit(row: Row, results: Results) -> list[tuple[Setup, Figure]]:
+    return [(setup, figure) for setup, seeds in results.items() for figure in figures(row, setup, seeds, results[REFERENCE])
+            if figure.value > figure.limit]
+
+
+def close_calls(row: Row, results: Results) -> list[tuple[Setup, str]]:
+    """Returns the figures that are over their limit, but too close to Redis's to tell them apart."""
+    return [(setup, str(figure)) for setup, figure in over_limit(row, results) if figure.is_within_resolution]
 
 
 def judge(row: Row, results: Results) -> Iterator[tuple[Setup, str]]:
-    """Yields each figure that is over its limit."""
+    """Yields each reason why the row fails."""
     reference = results[REFERENCE]
     if errors(together(reference)) > len(reference) or not all(queries(pages) for seeds in results.values() for pages in seeds):
         yield REFERENCE, "the site does not work"
-    for setup, seeds in results.items():
-        for name, value, limit in limits(row, setup, seeds, reference):
-            if value > limit:
-                yield setup, f"{name} is {value:.4g}, and the limit is {limit:.4g}"
+    yield from ((setup, str(figure)) for setup, figure in over_limit(row, results) if not figure.is_within_resolution)

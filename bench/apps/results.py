@@ -26,7 +26,9 @@ class Page:
     id: int = 0
     ms: int = 0
     lag_ms: int = 0  # how late the benchmark sent the request
+    log_position: int = 0  # the size of the database's log at that time
     queries: int = 0
+    queries_after_edit: int = 0  # those of them that began after an edit in its stampede
     is_stale: bool = False
     error: str = ""
 
@@ -55,14 +57,24 @@ def errors(pages: Pages) -> int:
 
 
 def p99_ms(pages: Pages) -> int:
-    """Returns the p99 latency of one seed, for a site that serves 100 pages per stampede. To save CPU time, the benchmark
-    does not send most of the hits among them."""
-    stampedes = len({page.visit.stampede for page in pages} - {None}) or 1
-    return sorted(page.ms for page in pages)[-1 - stampedes]
+    return sorted(page.ms for page in pages)[math.ceil(0.99 * len(pages)) - 1]
 
 
 def slowest_ms(pages: Pages) -> int:
     return max(page.ms for page in pages)
+
+
+def largest_delay_ms(ours: Pages, theirs: Pages) -> int:
+    return max(page.ms - same_visit.ms for page, same_visit in zip(ours, theirs))
+
+
+def count_queries(pages: Pages, positions_by_visit: dict[int, list[int]]) -> None:
+    """Assigns the queries in the database's log to the pages of one seed."""
+    edits = {page.visit.stampede: page.log_position for page in pages if page.visit.is_edit}
+    for page in pages:
+        positions = positions_by_visit.get(page.id, [])
+        page.queries = len(positions)
+        page.queries_after_edit = sum(position >= edits.get(page.visit.stampede, math.inf) for position in positions)
 
 
 def together(seeds: list[Pages]) -> Pages:
@@ -70,17 +82,20 @@ def together(seeds: list[Pages]) -> Pages:
 
 
 def largest_stampede(pages: Pages) -> int:
-    """Returns its queries, for one seed. At an expiry, a stampede ends when no query has begun for twice the query time."""
-    sizes: Counter[tuple[int | None, int]] = Counter()
+    """Returns its queries, for one seed. An edit begins a new stampede. At an expiry, a stampede ends when no query has begun
+    for twice the query time."""
+    sizes: Counter[tuple[int | None, int, str]] = Counter()
     expiries, last = 0, -math.inf
     for page in (page for page in pages if page.queries):
         expiries += page.visit.stampede is None and page.visit.at > last + 2 * page.visit.query_s
-        sizes[page.visit.stampede, expiries] += page.queries
+        sizes[page.visit.stampede, expiries, "before"] += page.queries - page.queries_after_edit
+        sizes[page.visit.stampede, expiries, "after"] += page.queries_after_edit
         last = page.visit.at
     return max(sizes.values(), default=0)
 
 
-HEADER = "| Row | Queries | Largest stampede | Stale pages | Lost edits | Errors | p99, ms | Slowest, ms |\n" + "|---" * 8 + "|"
+COLUMNS = "Row", "Queries", "Largest stampede", "Stale pages", "Lost edits", "Errors", "p99, ms", "Slowest, ms", "Delay, ms"
+HEADER = f"| {' | '.join(COLUMNS)} |\n" + "|---" * len(COLUMNS) + "|"
 
 
 def table_line(row: Row, results: Results) -> str:
@@ -91,4 +106,5 @@ def table_line(row: Row, results: Results) -> str:
     columns = [[figure(together(results[setup])) for setup in SETUPS] for figure in figures]
     columns.insert(1, [max(map(largest_stampede, results[setup])) for setup in SETUPS])
     columns.insert(-1, [round(mean(map(p99_ms, results[setup]))) for setup in SETUPS])
+    columns.append([largest_delay_ms(together(results[setup]), together(results[REFERENCE])) for setup in SETUPS])
     return f"| {row.name} | {' | '.join(map(cell, columns))} |"

@@ -34,8 +34,7 @@ class Row:
 
     @property
     def queries_max(self) -> int:
-        """A race is two stampedes: one for the new key, and one for the edit."""
-        return 1 if self.workload is burst else 4 if self.workload is race else 2
+        return 1 if self.workload is burst else 2
 
 
 DJANGO = Site("django", "Django", "django_site.py")

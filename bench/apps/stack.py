@@ -4,7 +4,6 @@ import re
 import shutil
 import socket
 import subprocess
-from collections import Counter
 from contextlib import ExitStack, suppress
 
 from lib.process import Process
@@ -50,8 +49,12 @@ class Database(Process):
         self.articles += count
         return ids
 
-    def queries_by_visit(self) -> Counter[int]:
-        return Counter(map(int, re.findall(rb"(?:Query|Execute)\t.*\bvisit_(\d+)", self.query_log.read_bytes())))
+    def queries_by_visit(self) -> dict[int, list[int]]:
+        """Returns their positions in the log, which gets each query when it begins."""
+        positions: dict[int, list[int]] = {}
+        for query in re.finditer(rb"(?:Query|Execute)\t.*\bvisit_(\d+)", self.query_log.read_bytes()):
+            positions.setdefault(int(query[1]), []).append(query.start())
+        return positions
 
 
 def start_cache(site: Site, setup: Setup, rules: list[list[str]], cleanup: ExitStack) -> list[int]:
@@ -73,7 +76,7 @@ class WebServer(Process):
     """It always gets SIGTERM, also if the benchmark is killed, because its workers would survive a SIGKILL."""
 
     def __init__(self, site: Site, database: Database, cache_ports: list[int]) -> None:
-        self.source = SOURCES / site.source
+        self.source, self.database = SOURCES / site.source, database
         program = {".py": "gunicorn", ".rb": "ruby", ".php": "php-cgi", ".mjs": "node"}[self.source.suffix]
         super().__init__(installed(program))
         [self.port] = self.take_ports(1)

@@ -56,6 +56,7 @@ async def play(server: WebServer, row: Row, visits: list[Visit], articles: range
         page, due = Page(visit, next(visit_ids)), start + visit.at
         await asyncio.sleep(due - BURST_AHEAD_S * visit.is_in_burst - time.time())
         began, expected = max(time.time(), due), saved_versions[visit.article]
+        page.log_position = server.database.query_log.stat().st_size
         headers = {"Host": "127.0.0.1", "Visit": page.id, "Seconds": visit.query_s, "Ttl": visit.ttl_s, "Start": due,
                    "Machine": machine}
         try:

@@ -5,11 +5,11 @@ from pathlib import Path
 from random import Random
 
 sys.path.insert(1, str(Path(__file__).resolve().parents[3] / "bench/apps"))
-from judge import judge  # noqa: E402
+from judge import close_calls, judge  # noqa: E402
 from recipes import MANUAL, RecipeError, rules_for  # noqa: E402
-from results import SETUPS, Page  # noqa: E402
+from results import SETUPS, Page, count_queries, largest_stampede  # noqa: E402
 from rows import RAILS, ROWS, Row  # noqa: E402
-from workload import burst, expiry, new  # noqa: E402
+from workload import burst, expiry, new, race  # noqa: E402
 
 NO_RULE, RULE = SETUPS[2], SETUPS[4]
 
@@ -38,7 +38,20 @@ class Judge(unittest.TestCase):
     def test_without_a_rule_nothing_may_be_worse(self):
         self.assertEqual(misses(new, [NO_RULE], range(5), queries=1), ["queries"])
         self.assertEqual(misses(new, [NO_RULE], range(4), is_stale=True), ["stale_pages"])
-        self.assertEqual(misses(new, [NO_RULE], range(5), ms=400), ["p99_ms"])
+        self.assertEqual(misses(new, [NO_RULE], [5], ms=400), ["p99_ms"])
+
+    def test_the_noise_is_that_of_the_seeds_with_redis(self):
+        for theirs, ours, close, missed in ((200, 250, 300), 350, 0, 0), ((200, 250, 300), 351, 0, 1), ((250,) * 3, 251, 1, 0):
+            results = {setup: [[Page(next(new(Random(1))), ms=ours if setup is NO_RULE else ms, queries=1)] for ms in theirs]
+                       for setup in SETUPS}
+            self.assertEqual([len(list(verdict(Row(RAILS, new), results))) for verdict in (close_calls, judge)], [close, missed])
+
+    def test_an_edit_begins_a_new_stampede(self):
+        pages = [Page(visit, id=k, log_position=100) for k, visit in enumerate(race(Random(1)))]
+        for positions, largest in ([1, 2, 101, 102], 2), ([1, 101, 102, 103], 3), ([1, 2, 3], 3):
+            count_queries(pages, {k: [position] for k, position in enumerate(positions)})
+            self.assertEqual(largest_stampede(pages), largest)
+        self.assertEqual(misses(race, [RULE], [1, 2], queries=1), ["largest_stampede"])
 
     def test_each_stampede_counts(self):
         self.assertEqual(misses(burst, [RULE], [10], queries=1), [])
