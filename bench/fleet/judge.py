@@ -1,4 +1,4 @@
-"""judge.py - compares each row of Corral with its limits. README.md lists them."""
+"""judge.py - compares each row of Corral with its limits."""
 import math
 import re
 from collections.abc import Iterator

@@ -63,6 +63,7 @@ class Options(argparse.Namespace):
     delete: str
     seed: int
     check: bool
+    summary: bool
     report: Path | None
 
 
@@ -99,6 +100,7 @@ def read_options(words: list[str], description: str | None = None) -> Options:
     add("--delete", default="DEL", choices=("DEL", "INVALIDATE"), help="the command that writers send to Corral")
     add("--seed", type=int, default=1)
     add("--check", action="store_true", help="print each figure that is over its limit, and exit with 1 if there is one")
+    add("--summary", action="store_true", help="also print a table with one column for each server, as in bench/HERDS.md")
     add("--report", type=Path, help="also write the table to this file")
     options = parser.parse_args(words, Options())
 

@@ -36,3 +36,9 @@ setup()
     [ "$status" = 2 ]
     [[ $output == *herd-protect*"does not start"* ]]
 }
+
+@test "fleet: --summary has a column for each server" {
+    run -0 tiny_fleet --nodes 1 --shapes shared --summary
+    [ "${lines[-3]}" = "| Connections | Query, ms | Redis | Rule | Stale reads |" ]
+    [[ ${lines[-1]} == "| shared | 20 | "*/*/*" | "*/*/*" | "*", "*" |" ]]
+}
