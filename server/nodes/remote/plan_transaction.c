@@ -41,7 +41,8 @@ static bool is_select(const struct queued *q)
  * nodes. */
 static struct key_place place_of(struct exec *x, const struct transaction *t, bool needs_all_nodes)
 {
-    struct key_place place = {.some = needs_all_nodes, .many_holders = needs_all_nodes};
+    struct key_place place = {
+        .some = needs_all_nodes, .many_holders = needs_all_nodes, .many_homes = needs_all_nodes};
 
     for (const struct queued *q = t->first; q != NULL; q = q->next) {
         IN_DB_OF(x, q);
@@ -174,13 +175,13 @@ static bool may_be_split(struct exec *x, const struct transaction *t)
 }
 
 /* Returns true if the joint node can execute the transaction. It does not know what the client watches here,
- * so that must be this node. */
+ * so that must be this node. Keys of one home are never split or refused just because some are borrowed. */
 static bool may_be_joint(struct exec *x, const struct transaction *t, const struct key_place *place,
                          uint16_t *node)
 {
     unsigned modes = atomic_load_explicit(&x->server->modes, memory_order_relaxed);
 
-    if (x->asked == NULL && place->many_holders &&
+    if (x->asked == NULL && place->many_holders && place->many_homes &&
         (!transactions_may_join(x) || (prefers_split(x, t) && may_be_split(x, t))))
         return false;
     return (place->many_holders || place->joint_keys) && !(modes & SERVER_ORIGINS) && may_be_sent(t) &&
@@ -215,7 +216,7 @@ static bool may_be_snapshot(struct exec *x, const struct transaction *t)
            snapshot_is_possible(x, t);
 }
 
-/* Returns true for a script that has waited for other nodes before. Two of them would wait for each other,
+/* Returns true for a script that is likely to wait for other nodes. Two of them would wait for each other,
  * unless both run at the joint node. */
 static bool has_late_script(struct exec *x, const struct transaction *t)
 {
@@ -227,7 +228,8 @@ static bool has_late_script(struct exec *x, const struct transaction *t)
         if (joint == ROUTE_HERE && x->asked != NULL)
             return true; /* perhaps only the asking node knows it */
         /* A joint node from before this feature would hand the transaction back. */
-        if (joint_keys_is_late_script(x->server->joint_keys, q->request.argv[1]))
+        if ((x->session->holding & HOLDS_JOINT) ||
+            joint_keys_is_late_script(x->server->joint_keys, q->request.argv[1]))
             return joint >= ROUTE_HERE || link_knows(links_find(x->worker->links, joint), PEER_KNOWS_COUNTS);
     }
     return false;
@@ -251,7 +253,8 @@ struct plan plan_of_transaction(struct exec *x)
     if (x->asked == NULL && option_live(x->options, cluster_transactions) == REFUSE)
         place.many_holders |= place.many_homes; /* also if the joint node has all keys at the moment */
     if (!(keys_are_here(&place) && x->worker->routes.routes->holders[0] == ROUTE_HERE) &&
-        has_late_script(x, t) && may_be_joint(x, t, &(struct key_place){.many_holders = true}, &node))
+        has_late_script(x, t) &&
+        may_be_joint(x, t, &(struct key_place){.many_holders = true, .many_homes = place.many_homes}, &node))
         place.some = place.many_holders = true;
     if (keys_are_here(&place)) /* with PLAN_JOINT, borrowed keys stay longer */
         return (struct plan){.where =
