@@ -39,17 +39,24 @@ uint16_t slot_crc16(struct slice bytes)
     return (uint16_t)crc;
 }
 
-unsigned slot_of_key(struct slice key)
+inline struct slice slot_tag_of(struct slice key)
 {
     const uint8_t *open = key.len > 0 ? memchr(key.data, '{', key.len) : NULL, *close;
     struct slice tag;
 
     if (open == NULL)
-        return slot_crc16(key) % SLOTS;
+        return (struct slice){0};
     tag = (struct slice){open + 1, key.len - (size_t)(open + 1 - key.data)};
     close = tag.len > 0 ? memchr(tag.data, '}', tag.len) : NULL;
-    if (close == NULL || close == tag.data)
-        return slot_crc16(key) % SLOTS;
+    if (close == NULL)
+        return (struct slice){0};
     tag.len = (size_t)(close - tag.data);
-    return slot_crc16(tag) % SLOTS;
+    return tag;
+}
+
+unsigned slot_of_key(struct slice key)
+{
+    struct slice tag = slot_tag_of(key);
+
+    return slot_crc16(tag.len > 0 ? tag : key) % SLOTS;
 }

@@ -12,6 +12,8 @@
 enum { SLOTS = 16384 };
 
 uint16_t slot_crc16(struct slice bytes);
+/* Returns the hash tag of a key. It is empty if there is none. */
+struct slice slot_tag_of(struct slice key);
 /* Returns 0 to SLOTS - 1. */
 unsigned slot_of_key(struct slice key);
 

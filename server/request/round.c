@@ -392,6 +392,28 @@ static enum take_result take_remote(struct round *r, const struct entry *e, cons
     return send(r, t, e, key, kind, &read, before) ? TAKEN : ENDS_ROUND;
 }
 
+/* These two return true if rule 7 ends the round before the request. */
+static bool may_release_lock(const struct round *r, const struct command *c, uint32_t flags, uint64_t hash)
+{
+    const struct step *last;
+
+    if (!(flags & CMD_WRITE) || c->pushes || c->trims)
+        return false;
+    last = find_step(r, r->buckets[hash % ROUND_BUCKETS], hash);
+    return last == NULL || !(last->is_open_write || last->is_pushed_to);
+}
+
+/* If the request is a script itself, this notes its tag instead. */
+static bool has_tag_of_script(struct round *r, struct entry *e, const struct key *key)
+{
+    uint64_t bit = slot_tag_of(key_slice(key)).len > 0 ? UINT64_C(1) << entry_key_slot(e, key) % 64 : 0;
+
+    if (!command_is_script(e->command))
+        return r->script_slots & bit;
+    r->script_slots |= bit;
+    return false;
+}
+
 static enum take_result take_one_key(struct round *r, struct entry *e, const struct key *key,
                                      const struct kind *kind)
 {
@@ -399,7 +421,8 @@ static enum take_result take_one_key(struct round *r, struct entry *e, const str
     const struct forward *before = NULL;
 
     r->has_script |= command_is_script(e->command);
-    if (node == ROUTE_NOBODY || (r->has_script && r->has_several))
+    if (node == ROUTE_NOBODY || (r->has_script && (r->has_several || has_tag_of_script(r, e, key))) ||
+        (r->several_write && may_release_lock(r, e->command, kind->flags, key->hash)))
         return ENDS_ROUND;
     if (node != ROUTE_HERE)
         return take_remote(r, e, key, kind, node);

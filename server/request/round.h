@@ -30,7 +30,11 @@
  *    their memory, a round ends with its batch.
  * 6. An older node, or one whose link is not working, only gets requests with one key from among the first
  *    BATCH of a round. It keeps their order within a bundle, and among those that are sent by themselves
- *    (inbound/pipeline_order.h). */
+ *    (inbound/pipeline_order.h).
+ * 7. A write of one key may release a lock, so it ends a round in which a transaction or a request with
+ *    several keys writes. Pushes (rule 4), trims, and further writes of the round's keys do not. A plain
+ *    request with the hash tag of an earlier script ends the round, too, because the script may use its key
+ *    without declaring it. */
 #ifndef CORRAL_ROUND_H
 #define CORRAL_ROUND_H
 

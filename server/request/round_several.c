@@ -45,6 +45,7 @@ static bool add_steps(struct round *r, const struct entry *e, bool *follows)
         *follows |= before != NULL;
     }
     r->has_several = true;
+    r->several_write |= (flags & CMD_WRITE) != 0;
     return true;
 }
 

@@ -70,6 +70,22 @@ def jobs_follow_their_data(s):
             assert [client.receive() for _ in range(len(store + announce) + 1)][-1] == client("DEL", queue) == 1
 
 
+def locks_outlast_their_writes(s):
+    """Node 2 delays the data. Neither the release of a lock nor PUBLISH may overtake it."""
+    data, lock, client, subscriber = s.key_of(2, "data:"), s.key_of(3, "lock:"), s.client(1), s.client(3)
+    subscriber("SUBSCRIBE", "done")
+    for store in [["MSET", data, 1, s.key_of(3, "data:"), 1]], [["MULTI"], ["SET", data, 1], ["EXEC"]]:
+        for last, wait in ((["DEL", lock], lambda: s.until(lambda: not s.ask(3, "EXISTS", lock))),
+                           (["PUBLISH", "done", 1], subscriber.receive)):
+            client("MSET", data, 0, lock, 1)
+            assert s.ask(2, "CLIENT", "PAUSE", 100, "WRITE") == "OK"
+            client.send(*store, last)
+            wait()
+            assert s.ask(2, "GET", data) == "1"
+            for _ in range(len(store) + 1):
+                client.receive()
+
+
 def scripts_keep_their_place(s):
     """Each script is new, and writes a key that it does not declare."""
     for node in 1, 2, 3:
@@ -124,6 +140,7 @@ def play(s):
     binary_multi_get(s)
     large_values_between_waits(s)
     jobs_follow_their_data(s)
+    locks_outlast_their_writes(s)
     replies_stay_bounded(s)
     scripts_keep_their_place(s)
     parts_are_not_resent_in_vain(s)
