@@ -62,13 +62,21 @@ size_t joint_keys_make_id(uint8_t id[1 + STORE_KEY_MAX], uint8_t db, struct slic
     return 1 + name.len;
 }
 
+static size_t cell_of(struct slice tag)
+{
+    return XXH3_64bits(tag.data, tag.len) % TAG_CELLS;
+}
+
 void joint_keys_count(struct joint_keys *j, _Atomic uint32_t *all, const uint8_t *id, size_t len,
                       uint32_t more)
 {
-    uint32_t in_slot = atomic_fetch_add(&j->in_slot[slot_of_key(joint_keys_name_in(id, len))], more);
+    struct slice name = joint_keys_name_in(id, len), tag = slot_tag_of(name);
+    uint32_t in_slot = atomic_fetch_add(&j->in_slot[slot_of_key(name)], more);
     uint32_t before = atomic_fetch_add(all, more);
 
     CHECK(more == 1 || (in_slot > 0 && before > 0));
+    if (tag.len > 0)
+        atomic_fetch_add(&j->with_tag[cell_of(tag)], more);
     atomic_fetch_add(&j->version, 1);
 }
 
@@ -77,6 +85,13 @@ bool joint_keys_in_slot(const struct joint_keys *j, unsigned slot)
     return (atomic_load_explicit(&j->away_len, memory_order_acquire) |
             atomic_load_explicit(&j->guests_len, memory_order_acquire)) != 0 &&
            atomic_load_explicit(&j->in_slot[slot], memory_order_acquire) != 0;
+}
+
+bool joint_keys_tag_is_split(const struct joint_keys *j, struct slice name)
+{
+    struct slice tag = slot_tag_of(name);
+
+    return tag.len > 0 && j->with_tag[cell_of(tag)] != 0 && joint_keys_in_slot(j, slot_of_key(name));
 }
 
 uint64_t joint_keys_version(const struct joint_keys *j)

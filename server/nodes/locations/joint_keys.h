@@ -39,6 +39,9 @@ void joint_keys_free(struct joint_keys **joint_keys);
 
 /* Returns false if no key of this slot is away or a guest. Takes no lock, so most requests cost no more. */
 bool joint_keys_in_slot(const struct joint_keys *joint_keys, unsigned slot);
+/* Returns true if the name has a *split* hash tag: some key with this tag is away or a guest. Rarely, it also
+ * returns true for another tag of the same slot. Takes no lock. */
+bool joint_keys_tag_is_split(const struct joint_keys *joint_keys, struct slice name);
 /* Returns a number that changes whenever a key leaves this node or arrives. */
 uint64_t joint_keys_version(const struct joint_keys *joint_keys);
 /* Returns a number that is different in each process. */

@@ -11,6 +11,7 @@
 enum {
     RECIPIENTS_MAX = 8, /* joint nodes that may have keys of this node at the same time */
     SCRIPTS = 512,
+    TAG_CELLS = 16384,
     RECALLS = 256,
     STRETCHES = 4096, /* lists of the keys that are away, by the first bits of their place in a scan */
     STRETCH_BITS = STORE_CURSOR_BITS - 12, /* the other bits */
@@ -73,6 +74,7 @@ struct recall {
 struct joint_keys {
     _Atomic uint32_t away_len, guests_len;
     _Atomic uint32_t in_slot[SLOTS];
+    _Atomic uint32_t with_tag[TAG_CELLS]; /* by a hash of the tag that is independent of its slot */
     _Atomic uint64_t version, returns;
     _Atomic int64_t closed_until_ms[GRANULES_MAX];
     _Atomic int64_t priority_until_ms[JOINT_KEYS_WAITERS];

@@ -208,8 +208,12 @@ static const char *refused_in_cluster(struct interpreter *i, const struct comman
 static const char *bring_keys(struct interpreter *i, const struct command **command, struct request *rq)
 {
     struct exec *x = i->run.x;
-    const char *why = refused_in_cluster(i, command, rq);
+    const char *why;
 
+    if (i->run.restarts && !((*command)->flags & CMD_READONLY) && !i->run.keeps_to_keys &&
+        !i->run.read_only && !joint_script_may_write(x))
+        return NULL;
+    why = refused_in_cluster(i, command, rq);
     if (why != NULL || x->session->parked != PARK_NOT || x->worker->routes.routes == NULL)
         return why;
     return result_of(joint_await_items(x, *command, rq, i->run.restarts && !i->run.has_written));

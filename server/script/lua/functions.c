@@ -176,7 +176,7 @@ int functions_register(lua_State *lua)
     f->flags = flags;
     HASH_ADD_KEYPTR(hh, i->functions, f->name, name.len, f);
     lua_settop(lua, 3);
-    f->keeps_to_keys = i->worker->server->workers_len > 1 && key_proof_holds(lua);
+    f->keeps_to_keys = key_proof_holds(lua);
     f->callback = luaL_ref(lua, LUA_REGISTRYINDEX);
     return 0;
 }

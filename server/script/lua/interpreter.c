@@ -16,6 +16,7 @@
 #include "server/core/state.h"
 #include "server/command/run.h"
 #include "server/net/group_io.h"
+#include "server/nodes/handover/joint/joint.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/push/monitor.h"
 #include "server/push/park.h"
@@ -291,7 +292,8 @@ static bool compile(struct interpreter *i, struct exec *x, struct slice text, st
     status = luaL_loadbuffer(i->lua, (const char *)text.data, text.len, NAME_OF_SCRIPTS);
     i->limit = 0;
     if (status == 0) {
-        c->keeps_to_keys = x->server->workers_len > 1 && key_proof_holds(i->lua);
+        c->keeps_to_keys =
+            (x->server->workers_len > 1 || x->worker->links != NULL) && key_proof_holds(i->lua);
         return true;
     }
     reply_error(x, "ERR Error compiling script (new function): %s", lua_tostring(i->lua, -1));
@@ -656,7 +658,13 @@ static bool begin_alone(const struct interpreter *i, struct exec *x, const struc
         return command_begin_alone(x);
     command = command_find(call->rq->argv[0]);
     is_simple = i->run.keeps_to_keys && !may_wait_for_node(x, command, call->rq);
-    return command_begin_alone_for(x, command, call->rq, is_simple ? REACH_OWN_KEYS : REACH_ANY_KEYS);
+    if (!command_begin_alone_for(x, command, call->rq, is_simple ? REACH_OWN_KEYS : REACH_ANY_KEYS))
+        return false;
+    /* Other scripts decide this at their first write, but a function cannot start again. */
+    if (i->run.restarts || i->run.keeps_to_keys || i->run.read_only || joint_script_may_write(x))
+        return true;
+    command_end_alone(x);
+    return false;
 }
 
 /* Runs the script until it ends or pauses. */

@@ -538,6 +538,8 @@ bool joint_still_here(struct exec *x)
         return true;
     if (joint_script_waits(x, links->joint->placed.command, links->joint->placed.request))
         return false;
+    if (links->joint->placed.command->asks == ASK_BY_QUEUE && !joint_script_may_write(x))
+        return false;
     if (links->joint->placed.command->asks == ASK_BY_QUEUE && (!snapshot_may_read(x) || lacks_watched_key(x)))
         check.all = false;
     else if (joint_keys_version(j) == links->joint->placed.version && joint_keys_sizes(j).guests == 0)

@@ -62,6 +62,11 @@ bool joint_is_guest(const struct exec *x, struct slice name);
 /* Remembers that the running script needs undeclared keys of other nodes. From now on, it runs at the joint
  * node from the start. `restarts`: it has not written anything yet. */
 void joint_note_script(struct exec *x, bool restarts);
+/* Call it at the last moment at which a script can start again, if it may use undeclared keys. These usually
+ * have the hash tag of the declared ones. If this tag is split, the script goes to the joint node, and waits
+ * there like a late script. Returns false if it has to start again. The caller has the turn (gate.h), so no
+ * key leaves afterwards. */
+bool joint_script_may_write(struct exec *x);
 /* A script runs alone, and is about to use keys that it has not declared and that are not here.
  * `restarts`: the script has not written anything yet. */
 enum joint_bring joint_bring(struct exec *x, const struct command *command, const struct request *rq,

@@ -318,7 +318,7 @@ static bool is_late_script(const struct exec *x, const struct command *c, const 
 enum blocker {
     BLOCKER_NONE,
     BLOCKER_MOVES,  /* slots are changing their node */
-    BLOCKER_LINK,   /* a link is being replaced */
+    BLOCKER_LINK,   /* a link is being replaced, or the joint node is not known yet */
     BLOCKER_FLUSH,  /* a home takes its keys back for a flush */
     BLOCKER_STANDBY /* an answer with keys waits for the standby, and no worker would send it */
 };
@@ -339,16 +339,25 @@ static enum blocker script_blocker(const struct exec *x)
     return x->alone && x->server->withheld_moves > 0 ? BLOCKER_STANDBY : BLOCKER_NONE;
 }
 
+/* Lets a request wait that has changed nothing, even if it is alone. Returns false if it must not wait. */
+static bool park(struct exec *x, span most, span pause)
+{
+    bool was_alone = x->alone, waits;
+
+    x->alone = false;
+    waits = exec_park_early(x, most, after(x->steady, pause), "another-node");
+    x->alone = was_alone;
+    return waits && x->session->parked != PARK_NOT;
+}
+
 /* When its time is over, the script begins anyway, because it may not need such a key. Moves are no fault,
  * and block scripts only for a moment, so they do not charge the client's budget. */
-bool joint_script_waits(struct exec *x, const struct command *c, const struct request *rq)
+static bool waits_for_blocker(struct exec *x, enum blocker blocker)
 {
     int64_t timeout_ms = option_live(x->options, cluster_forward_timeout);
     instant began = wait_budget_began(x);
-    bool was_alone = x->alone, waits;
-    enum blocker blocker;
 
-    if (!is_late_script(x, c, rq) || (blocker = script_blocker(x)) == BLOCKER_NONE)
+    if (blocker == BLOCKER_NONE)
         return false;
     if (!wait_budget_allows(x, began, (span){blocker == BLOCKER_MOVES ? MOVES_MS : timeout_ms / 2})) {
         if (blocker != BLOCKER_MOVES && exec_outcome(x) != PARK_FRESH)
@@ -357,11 +366,40 @@ bool joint_script_waits(struct exec *x, const struct command *c, const struct re
     }
     if (blocker == BLOCKER_STANDBY && since(x->steady, began).ms >= PRIORITY_MS)
         joint_keys_give_priority(x->server->joint_keys, WAITER_SCRIPT, after(x->steady, (span){PRIORITY_MS}));
-    x->alone = false; /* so that the request may wait */
-    waits = exec_park_early(x, (span){MOVES_MS + timeout_ms}, after(x->steady, (span){JOINT_LOOK_MS}),
-                            "another-node");
-    x->alone = was_alone;
-    return waits && x->session->parked != PARK_NOT;
+    return park(x, (span){MOVES_MS + timeout_ms}, (span){JOINT_LOOK_MS});
+}
+
+bool joint_script_waits(struct exec *x, const struct command *c, const struct request *rq)
+{
+    return is_late_script(x, c, rq) && waits_for_blocker(x, script_blocker(x));
+}
+
+static bool has_origins(const struct exec *x)
+{
+    return atomic_load_explicit(&x->server->modes, memory_order_relaxed) & SERVER_ORIGINS;
+}
+
+/* If the joint node is unavailable, the script stays here, because it may need only its declared keys. So
+ * does the part of a split transaction, whose other parts were executed already. */
+bool joint_script_may_write(struct exec *x)
+{
+    struct links *links = x->worker->links;
+    struct session *s = x->session;
+    uint16_t node;
+
+    if (links == NULL || links->joint->placed.command == NULL || s->redirects || s->gather != NULL ||
+        !keys_of_script_are_split(x, links->joint->placed.command, links->joint->placed.request) ||
+        has_origins(x) || !joint_node(x->worker, &node))
+        return true;
+    if (node == ROUTE_HERE)
+        return !waits_for_blocker(x, script_blocker(x));
+    if (node == ROUTE_NOBODY)
+        return !waits_for_blocker(x, BLOCKER_LINK);
+    if (link_is_bad(links_find(links, node)) || (s->holding & HOLDS_JOINT) ||
+        !park(x, (span){option_live(x->options, cluster_forward_timeout)}, (span){0}))
+        return true;
+    s->holding |= HOLDS_JOINT;
+    return false;
 }
 
 static bool has_waited_enough(struct exec *x, const struct command *c, const struct request *rq)
@@ -378,20 +416,30 @@ static bool has_waited_enough(struct exec *x, const struct command *c, const str
  * still does, because a key may take long to come. */
 static bool is_in_long_loop(const struct exec *x, const struct read_ahead *ahead)
 {
-    return ahead->longest_streak >= LONG_LOOP && script_blocker(x) == BLOCKER_NONE;
+    return ahead != NULL && ahead->longest_streak >= LONG_LOOP && script_blocker(x) == BLOCKER_NONE;
 }
 
+static bool are_own_keys(struct exec *x, const struct command *c, const struct request *rq)
+{
+    struct key_place place = {0};
+
+    keys_place(x, c, rq, &place);
+    return !place.many_homes && place.home == ROUTE_HERE;
+}
+
+/* The script of a cluster client stays at its node, and only takes this node's own keys back. */
 enum joint_bring joint_bring(struct exec *x, const struct command *c, const struct request *rq, bool restarts,
                              struct read_ahead *ahead)
 {
     span rest = {REST_ATTEMPTS * bring_ms(x)};
     uint16_t node;
 
-    if (x->session->redirects || !joint_node(x->worker, &node) ||
-        (atomic_load_explicit(&x->server->modes, memory_order_relaxed) & SERVER_ORIGINS))
+    if ((x->session->redirects && !are_own_keys(x, c, rq)) || !joint_node(x->worker, &node) || has_origins(x))
         return JOINT_REFUSED;
     joint_note_script(x, restarts);
-    if (node != ROUTE_HERE && restarts)
+    if (x->session->redirects)
+        ahead = NULL;
+    else if (node != ROUTE_HERE && restarts)
         return go_to_joint_node(x, restarts);
     counter_add(x->counters, joint_undeclared, 1);
     if (restarts && has_waited_enough(x, c, rq)) {

@@ -103,6 +103,28 @@ void keys_place(struct exec *x, const struct command *c, const struct request *r
         key_place(x, target.db, key_slice(&target), place);
 }
 
+bool keys_of_script_are_split(const struct exec *x, const struct command *c, const struct request *rq)
+{
+    const struct transaction *t = c->asks == ASK_BY_QUEUE ? x->session->transaction : NULL;
+    struct joint_keys_sizes sizes = joint_keys_sizes(x->server->joint_keys);
+    struct key_words keys;
+
+    if (sizes.away + sizes.guests == 0)
+        return false;
+    for (const struct queued *q = t != NULL ? t->first : NULL; q != NULL; q = q->next) {
+        if (keys_of_script_are_split(x, q->command, &q->request))
+            return true;
+    }
+    if (!command_is_script(c) || (c->flags & CMD_READONLY))
+        return false;
+    keys = command_keys(c, rq);
+    for (uint32_t n = 0; n < keys_count(keys); n++) {
+        if (joint_keys_tag_is_split(x->server->joint_keys, rq->argv[keys_word(keys, n)]))
+            return true;
+    }
+    return false;
+}
+
 bool keys_lack_words(const struct command *command, const struct request *rq)
 {
     int words = (int)rq->argc - command->first_key;

@@ -58,6 +58,10 @@ static inline unsigned entry_key_slot(struct entry *e, const struct key *key)
     return key->data == e->key.data ? entry_slot(e) : slot_of_key(key_slice(key));
 }
 
+/* Returns true for a script that may write, and declares a key with a split hash tag
+ * (locations/joint_keys.h). Also for an EXEC with such a script. */
+bool keys_of_script_are_split(const struct exec *x, const struct command *c, const struct request *rq);
+
 /* Returns true if the last key of an MSET has no value. The handler will refuse such a request. */
 bool keys_lack_words(const struct command *command, const struct request *rq);
 
