@@ -27,8 +27,8 @@ def operation(joins):
              (4, [["MULTI"], ["DECRBY", a, 7], ["INCRBY", b, 7], ["EXEC"]]),
              (2, [["MULTI"], ["GET", a], ["GET", b], ["EXEC"]]),
              (8, [["MGET", a, b]])]
-    if joins:  # while the accounts are at two nodes, only scripts that declare both are always atomic
-        kinds = kinds[:2]
+    if joins:  # while the accounts move, MGET may find them at two nodes
+        kinds = [kind for kind in kinds if kind[1][0][0] != "MGET"]
         kinds.append((0.2, [["EVAL", TRANSFER % "KEYS[2]", 3, a, b, dice.choice(BANKS)[0]]]))
     elif a.startswith("kept"):  # only for such keys is MSET atomic
         kinds.append((4, [["MSET", a, 1, b, TOTAL - 1], ["MGET", a, b]]))
@@ -66,6 +66,9 @@ def borrow(cluster, clients):
             for client in clients:
                 client.send(*[["MGET", *bank]] * 12)
             assert all(sum(map(int, accounts)) == TOTAL for client in clients for accounts in client.receive(12))
+        if near_hits(cluster) == before:  # on a busy machine, only a long pipeline makes keys hot
+            for client in clients[::THREADS]:
+                assert all(sum(map(int, accounts)) == TOTAL for accounts in client.pipeline([["MGET", *BANKS[-1]]] * 2000))
         return near_hits(cluster) > before
 
     before = near_hits(cluster)
