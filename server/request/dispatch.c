@@ -318,23 +318,38 @@ static void run_as_miss(struct exec *x, struct entry *e)
     refuse_turned_away(x, &e->request, mark, pins);
 }
 
+/* Returns true if the reply between these marks only reports an outage. That needs no serving lease. */
+static bool reports_outage(const struct out *out, size_t mark, size_t end)
+{
+    struct slice reply;
+
+    if (out->failed || end <= mark)
+        return false;
+    reply = (struct slice){out->data + mark, end - mark};
+    return slice_begins_with(reply, slice_of("-CLUSTERDOWN ")) ||
+           slice_begins_with(reply, slice_of("SERVER_ERROR "));
+}
+
 /* Returns true if each request gets its own reply at once. */
 static bool is_answered_plainly(const struct session *s)
 {
     return s->replies == REPLY_ON && !(s->modes & SESSION_MULTI);
 }
 
-/* Replaces the replies of a void batch. None of them has been sent. */
-static void answer_anew(struct worker *w, unsigned done, size_t mark, size_t pins)
+/* Replaces the replies of a void batch. None of them has been sent. The first one ends at `first_end`, which
+ * is 0 if that is unknown. The end of the leases wakes all waiting requests, and their errors must stay:
+ * those with several keys could not get another reply. */
+static void answer_anew(struct worker *w, unsigned done, size_t mark, size_t pins, size_t first_end)
 {
     struct exec *x = &w->exec;
     enum park_kind parked = x->session->parked; /* of the request behind these, if it waits */
+    bool keeps_first = reports_outage(x->out, mark, first_end);
 
     queue_void(x->session);
     session_end_producer(x->session);
-    out_cut(x->out, mark, pins);
+    out_cut(x->out, keeps_first ? first_end : mark, pins);
     x->session->parked = PARK_NOT;
-    for (unsigned i = 0; i < done && !x->session->close_after_reply; i++) {
+    for (unsigned i = keeps_first; i < done && !x->session->close_after_reply; i++) {
         struct entry *e = &w->batch->entries[i];
 
         x->db = server_db(w->server, x->session->db);
@@ -347,6 +362,11 @@ static void answer_anew(struct worker *w, unsigned done, size_t mark, size_t pin
         case FORWARD_DONE: break;
         /* Close the connection, so that the client knows that the result is unknown. */
         case FORWARD_HERE: x->session->close_after_reply = true;
+        }
+        /* A request that waits now never gets a reply, and the client would take the next one for it. */
+        if (x->session->parked != PARK_NOT) {
+            x->session->close_after_reply = true;
+            return;
         }
     }
     x->session->parked = parked;
@@ -381,7 +401,7 @@ static unsigned batch_execute(struct worker *w, struct dispatch_input *in)
     bool was_parked = s->outcome != PARK_FRESH;
     bool watches = atomic_load_explicit(&s->watched, memory_order_relaxed) > 0;
     int db = s->db;
-    size_t mark = out_mark(x->out), pins = x->out->pins_len;
+    size_t mark = out_mark(x->out), pins = x->out->pins_len, first_end = 0;
 
     x->session = s;
     if (batch_enter(w, routed))
@@ -413,13 +433,14 @@ static unsigned batch_execute(struct worker *w, struct dispatch_input *in)
         if (__builtin_expect(was_parked, 0)) {
             was_parked = false;
             end_wait(x, e, mark, pins);
+            first_end = out_mark(x->out);
         }
         if (s->close_after_reply || s->producer != NULL ||
             x->out->len + x->out->pinned_bytes >= x->turn_bytes)
             break;
     }
     if ((is_void = batch_is_void(w, routed))) {
-        answer_anew(w, i, mark, pins);
+        answer_anew(w, i, mark, pins, i == 1 ? out_mark(x->out) : first_end);
         unanswered_batch(w, in, i, db, watches);
     } else if (routed && s->parked == PARK_CALL) {
         queue_hold(x, mark == 0 && w->server->standby == NULL);

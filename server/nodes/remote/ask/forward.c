@@ -265,12 +265,24 @@ static enum forward_verdict fail(struct exec *x, const struct entry *e)
     return give_up(x, e, of_one_key, why);
 }
 
+/* In an empty database, a blocking read would begin to wait. A script would select the real one again. */
+static bool cannot_run_as_miss(const struct entry *e)
+{
+    return command_is_script(e->command) ||
+           ((e->command->flags & CMD_BLOCKING) && wait_is_wanted(e->command, &e->request));
+}
+
 enum forward_verdict forward_void(struct exec *x, struct entry *e)
 {
     uint8_t room[COMMAND_KEY_ROOM];
 
     if (e->status != PARSE_DONE || entry_key(x, e, room).data == NULL)
         return FORWARD_HERE;
+    if (!(flags_of(e) & CMD_WRITE) && cannot_run_as_miss(e)) {
+        counter_add(x->counters, forward_reads_given_up, 1);
+        tell_failure(x, &e->request, NOT_REACHED);
+        return FORWARD_DONE;
+    }
     return give_up(x, e, true, OUTCOME_UNKNOWN);
 }
 
