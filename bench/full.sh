@@ -1,7 +1,7 @@
 # shellcheck shell=sh disable=SC2034 # bench/run uses these variables
 # full.sh - the experiment "full" of bench/run: servers whose memory is full, with values like those of applications.
 #
-# For each kind of value, all servers are started anew with their default options, and filled. Five times as many keys
+# For each kind of value, all servers are restarted with their default options, and filled. Five times as many keys
 # exist as a server has room for. A server runs only while it gets requests (corral-load --freeze). So all its
 # background work is measured, and it disturbs no other server.
 FULL_VALUES=${BENCH_VALUES:-json-100 json-1k json-10k html-50k html-100k random-1k random-10k random-100k}

@@ -20,7 +20,7 @@ from lib.client import Client  # noqa: E402
 from lib.resp import encode  # noqa: E402
 from lib.servers import Cluster, Corral  # noqa: E402
 
-RATIO_MOST, STALL_MOST_MS, TAGS_LEAST = 1.5, 20, 10000
+RATIO_MAX, STALL_MAX_MS, TAGS_MIN = 1.5, 20, 10000
 BYTES_PER_KEY, NODE_BYTES = 81, 6 << 20
 STEPS_PER_SECOND, READS_PER_STEP = 200, 80
 NAMES_PER_KEY = 1.25  # the application uses more keys than the node can hold
@@ -177,7 +177,7 @@ def compare(row: Row, args: argparse.Namespace) -> bool:
         stall_ms = max(app.node.stall_ms for app in apps)
     print("| %s | %s | %.2f us | %.2f us | %.2f | %.0f ms |" % (row.title, held, small, large, large / small, stall_ms),
           flush=True)
-    return large / small <= RATIO_MOST and stall_ms <= STALL_MOST_MS
+    return large / small <= RATIO_MAX and stall_ms <= STALL_MAX_MS
 
 
 # ---- tags per second ----
@@ -220,7 +220,7 @@ def count_tags(title: str, options: Sequence[Word], args: argparse.Namespace) ->
                 sys.exit("size.py: the wrong keys were dropped")
             rates.append(rate)
     print("| %s | %s |" % (title, " | ".join("{:,.0f}".format(round(rate, -1)) for rate in rates)), flush=True)
-    return min(rates) >= TAGS_LEAST
+    return min(rates) >= TAGS_MIN
 
 
 CLUSTERS: dict[str, tuple[str, list[Word]]] = {

@@ -60,47 +60,47 @@ class Cache:
 Phases = Iterator[tuple[str, int]]
 
 
-def rows(dice: random.Random) -> list[str]:
+def rows(rng: random.Random) -> list[str]:
     """Returns keys whose popularity follows Zipf's law."""
-    return [f"row:{int((6 * FITS) ** dice.random())}" for _ in range(200)]
+    return [f"row:{int((6 * FITS) ** rng.random())}" for _ in range(200)]
 
 
-def deploy(cache: Cache, dice: random.Random) -> Phases:
+def deploy(cache: Cache, rng: random.Random) -> Phases:
     """Each release has a new prefix, and its keys fill more than half of the cache."""
     for release in range(4):
-        misses = sum(cache.load(f"v{release}:{int(.55 * FITS * dice.random() ** 3)}" for _ in range(200)) for _ in range(250))
+        misses = sum(cache.load(f"v{release}:{int(.55 * FITS * rng.random() ** 3)}" for _ in range(200)) for _ in range(250))
         if release >= 2:
             yield "first deploy in a full cache" if release == 2 else "next deploy", misses
 
 
-def results(cache: Cache, dice: random.Random) -> Phases:
+def results(cache: Cache, rng: random.Random) -> Phases:
     """Beside ordinary traffic, results of jobs are stored, and read once after a fifth of the memory was written."""
     for phase in "", "results that are read once":
         misses = 0
         for step in range(700, 1000) if phase else range(700):
-            misses += cache.load(rows(dice)) + len(cache.missing(f"result:{step - 32}:{i}" for i in range(20)))
+            misses += cache.load(rows(rng)) + len(cache.missing(f"result:{step - 32}:{i}" for i in range(20)))
             cache.store(f"result:{step}:{i}" for i in range(20))
         yield phase, misses
 
 
-def sessions(cache: Cache, dice: random.Random) -> Phases:
+def sessions(cache: Cache, rng: random.Random) -> Phases:
     """100 sessions are stored and read, and read again after a quarter of the memory was written."""
     keys = [f"session:{i}" for i in range(100)]
-    yield "", sum(cache.load(rows(dice)) for _ in range(1200))
+    yield "", sum(cache.load(rows(rng)) for _ in range(1200))
     cache.store(keys)
     cache.missing(keys)
     stored = 0
     while stored < FITS / 4:
-        stored += cache.load(rows(dice))
+        stored += cache.load(rows(rng))
     yield "100 new sessions", len(cache.missing(keys))
 
 
-def feed(cache: Cache, dice: random.Random) -> Phases:
+def feed(cache: Cache, rng: random.Random) -> Phases:
     """New posts are popular and then fade. Their sizes are log-normal, and edits delete some of them."""
-    sizes = [min(len(NOISE), 20 + int(dice.lognormvariate(7.5, 1.4))) for _ in range(1 << 16)]
+    sizes = [min(len(NOISE), 20 + int(rng.lognormvariate(7.5, 1.4))) for _ in range(1 << 16)]
 
     def posts(step: int, count: int) -> list[str]:
-        return [str(step * 30 - int(3000 * (dice.paretovariate(.8) - 1))) for _ in range(count)]
+        return [str(step * 30 - int(3000 * (rng.paretovariate(.8) - 1))) for _ in range(count)]
 
     for phase in "", "feed with deletes":
         misses = 0
@@ -110,7 +110,7 @@ def feed(cache: Cache, dice: random.Random) -> Phases:
         yield phase, misses
 
 
-def loop(cache: Cache, dice: random.Random) -> Phases:
+def loop(cache: Cache, rng: random.Random) -> Phases:
     """The same keys are read in the same order again and again. They need a quarter more memory than there is."""
     for phase in "", "loop":
         starts = list(range(0, FITS * 5 // 4, 200)) * 6

@@ -21,7 +21,7 @@ from pathlib import Path
 sys.path.insert(1, str(Path(__file__).resolve().parents[2] / "tests"))
 from lib.resp import Decoder, Incomplete, ReplyError, encode  # noqa: E402
 
-READERS, APART_S, POOL, LEAST_HERDS, LONG_PARK_MS, SLOW_MS = 100, 0.0001, 8, 4, 4000, 1000
+READERS, APART_S, POOL, HERDS_MIN, LONG_PARK_MS, SLOW_MS = 100, 0.0001, 8, 4, 4000, 1000
 RULES = f"ruled-*; parked-* park {LONG_PARK_MS}"
 
 
@@ -110,7 +110,7 @@ async def compare(options: argparse.Namespace, title: str, count: int, query_ms:
     corral = {"none": await program(options.corral, "plain"), "yes": await program(options.corral, "ruled")}
     if query_ms >= SLOW_MS:
         corral[f"`park {LONG_PARK_MS}`"] = await program(options.corral, "parked")
-    for _ in range(1 + max(LEAST_HERDS, int(options.seconds * 1000 / (query_ms + 100)))):
+    for _ in range(1 + max(HERDS_MIN, int(options.seconds * 1000 / (query_ms + 100)))):
         for each in redis, *corral.values():
             await each.herd()
         gc.collect()

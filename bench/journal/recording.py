@@ -41,7 +41,7 @@ CORRAL = [os.path.abspath(os.environ.get("BENCH_CORRALD", "bin/corrald")), *OPTI
 REDIS = [os.path.join(os.environ.get("BENCH_REDIS", ""), "redis-server"), "--save", ""]
 WITH_FILE = ["--appendonly", "yes", "--appendfsync", "everysec", "--auto-aof-rewrite-percentage", "0"]
 MEMBERS, JOB = 100000, "j" * 100
-dice = random.Random(1)
+rng = random.Random(1)
 
 
 class Target(Server):
@@ -79,11 +79,11 @@ CHANGES: dict[str, Callable[[], bytes]] = {
     "LPUSH": lambda: encode("LPUSH", "k:l", JOB),
     "BRPOP": lambda: encode("BRPOP", "k:l", 1),
     "LMOVE": lambda: encode("LMOVE", "k:l", "k:m", "RIGHT", "LEFT"),
-    "HSET": lambda: encode("HSET", "k:h", "m%d" % dice.randrange(2 * MEMBERS), JOB),
-    "ZADD": lambda: encode("ZADD", "k:z", dice.random(), "m%d" % dice.randrange(2 * MEMBERS)),
+    "HSET": lambda: encode("HSET", "k:h", "m%d" % rng.randrange(2 * MEMBERS), JOB),
+    "ZADD": lambda: encode("ZADD", "k:z", rng.random(), "m%d" % rng.randrange(2 * MEMBERS)),
     "XADD": lambda: encode("XADD", "k:x", "*", "f", JOB),
     "XREADGROUP": lambda: encode("XREADGROUP", "GROUP", "g", "c", "COUNT", 1, "STREAMS", "k:x", ">"),
-    "SET with EX": lambda: encode("SET", "k:%d" % dice.randrange(MEMBERS), JOB, "EX", 999),
+    "SET with EX": lambda: encode("SET", "k:%d" % rng.randrange(MEMBERS), JOB, "EX", 999),
 }
 
 
@@ -93,7 +93,7 @@ def collections() -> list[bytes]:
         names = ["m%d" % i for i in range(first, first + 100)]
         requests += [encode("RPUSH", key, *[JOB] * 100) for key in ("k:l", "k:m")]
         requests += [encode("HSET", "k:h", *[word for name in names for word in (name, JOB)]),
-                     encode("ZADD", "k:z", *[word for name in names for word in (dice.random(), name)])]
+                     encode("ZADD", "k:z", *[word for name in names for word in (rng.random(), name)])]
     return requests
 
 
@@ -104,7 +104,7 @@ def measure_change(name: str, servers: list[Target]) -> list[str]:
     times: dict[Target, list[float]] = {server: [] for server in servers}
     for _ in range(rounds):
         requests = [CHANGES[name]() for _ in range(each)]
-        for server in dice.sample(servers, len(servers)):
+        for server in rng.sample(servers, len(servers)):
             began = server.cpu_ns()
             server.send(requests)
             times[server].append((server.cpu_ns() - began) / each)
@@ -163,7 +163,7 @@ def latencies(server: Target, keys: int, value: bytes, goes_on: Callable[[], boo
     more = True
     while more:
         for _ in range(500):
-            key = "k:%d" % dice.randrange(keys)
+            key = "k:%d" % rng.randrange(keys)
             began = time.perf_counter()
             server.client(*(("SET", key, value) if len(took) % 2 else ("GET", key)))
             took.append(time.perf_counter() - began)
@@ -175,7 +175,7 @@ def latencies(server: Target, keys: int, value: bytes, goes_on: Callable[[], boo
 
 
 def measure_backup(name: str, command: list[str]) -> Iterator[list[str]]:
-    value = dice.randbytes(1000)
+    value = rng.randbytes(1000)
     keys = MEGABYTES * 1000
     with Target(command) as server:
         for first in range(0, keys, 1000):
@@ -205,9 +205,9 @@ def backup() -> None:
 # ---- files ----
 
 def session(number: int) -> bytes:
-    cart = [{"article": dice.randrange(10 ** 5), "quantity": dice.randint(1, 3), "price": dice.randrange(9999),
-             "currency": "EUR", "state": dice.choice(["in stock", "ordered", "sold out"])} for _ in range(10)]
-    value = {"user": dice.randrange(10 ** 7), "csrf": "%032x" % dice.getrandbits(128), "cart": cart}
+    cart = [{"article": rng.randrange(10 ** 5), "quantity": rng.randint(1, 3), "price": rng.randrange(9999),
+             "currency": "EUR", "state": rng.choice(["in stock", "ordered", "sold out"])} for _ in range(10)]
+    value = {"user": rng.randrange(10 ** 7), "csrf": "%032x" % rng.getrandbits(128), "cart": cart}
     return encode("SET", "k:%d" % number, json.dumps(value), "EX", 9999)
 
 
@@ -260,7 +260,7 @@ def file_rows(packs: bool, requests: list[bytes]) -> Iterator[list[str]]:
         for server in servers:
             fill(server, requests, packs)
         for first in range(0, len(requests), 2000):
-            for server in dice.sample(servers, len(servers)):
+            for server in rng.sample(servers, len(servers)):
                 began = server.cpu_ns()
                 server.send(requests[first:first + 2000])
                 while packs and field(server, "packed_items") < len(requests):

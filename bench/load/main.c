@@ -237,13 +237,13 @@ static bool drive(struct load *load)
     return judge(load);
 }
 
-static bool do_deed(struct load *load)
+static bool run_mode(struct load *load)
 {
-    switch (load->options.deed) {
-    case DEED_DRIVE: return drive(load);
-    case DEED_COUNT_ITEMS: return watch_count_items(&load->options, load->why, sizeof load->why);
-    case DEED_AWAIT_EMPTY: return watch_await_empty(&load->options, load->why, sizeof load->why);
-    case DEED_REPLAY: return replay_run(&load->options, load->why, sizeof load->why);
+    switch (load->options.mode) {
+    case MODE_DRIVE: return drive(load);
+    case MODE_COUNT_ITEMS: return watch_count_items(&load->options, load->why, sizeof load->why);
+    case MODE_AWAIT_EMPTY: return watch_await_empty(&load->options, load->why, sizeof load->why);
+    case MODE_REPLAY: return replay_run(&load->options, load->why, sizeof load->why);
     }
     return false;
 }
@@ -260,7 +260,7 @@ int main(int argc, char **argv)
     if (load.options.pin >= 0)
         host_pin_to(load.options.pin);
     host_allow_connections(load.options.connections);
-    ok = do_deed(&load);
+    ok = run_mode(&load);
     if (!ok && load.why[0] != '\0') /* errors in a trace were already printed */
         fprintf(stderr, "corral-load: %s\n", load.why);
     tear_down(&load);

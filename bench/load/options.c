@@ -204,9 +204,9 @@ static void take_option(void *into, int id, const char *name, const char *value)
     case OPT_PID: o->pid = (pid_t)arg_number(name, value, 1, INT32_MAX); return;
     case OPT_VERIFY: o->verify = true; return;
     case OPT_JSON: o->json = true; return;
-    case OPT_COUNT_ITEMS: o->deed = DEED_COUNT_ITEMS; return;
+    case OPT_COUNT_ITEMS: o->mode = MODE_COUNT_ITEMS; return;
     case OPT_AWAIT_EMPTY:
-        o->deed = DEED_AWAIT_EMPTY;
+        o->mode = MODE_AWAIT_EMPTY;
         o->await_seconds = arg_real(name, value, 3600);
         return;
     case OPT_AWAIT_FROM: o->await_from = arg_real(name, value, 1e11); return;
@@ -249,7 +249,7 @@ static void check_together(struct load_options *o)
     if (o->server.port == NULL)
         o->server.port = o->protocol == LOAD_RESP ? "6379" : "11211";
     o->server.memcache = o->protocol != LOAD_RESP;
-    if (o->deed == DEED_REPLAY) {
+    if (o->mode == MODE_REPLAY) {
         check_replay(o);
         return;
     }
@@ -296,7 +296,7 @@ void load_options_read(struct load_options *o, int argc, char **argv)
     };
     at = args_read(&TABLE, argc, argv, take_option, o);
     if (at < argc && strcmp(argv[at], "replay") == 0) {
-        o->deed = DEED_REPLAY;
+        o->mode = MODE_REPLAY;
         o->traces = argv + at + 1;
         o->trace_count = (unsigned)(argc - at - 1);
     } else {

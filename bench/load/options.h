@@ -12,17 +12,17 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-enum load_deed {
-    DEED_DRIVE,       /* send requests to the server and measure it */
-    DEED_COUNT_ITEMS, /* print how many items the server contains */
-    DEED_AWAIT_EMPTY, /* measure how long it takes until the server is empty */
-    DEED_REPLAY       /* replay traces */
+enum load_mode {
+    MODE_DRIVE,       /* send requests to the server and measure it */
+    MODE_COUNT_ITEMS, /* print how many items the server contains */
+    MODE_AWAIT_EMPTY, /* measure how long it takes until the server is empty */
+    MODE_REPLAY       /* replay traces */
 };
 
 enum { LOAD_REPLAY_KEY_SIZE_MIN = 16 }; /* a replayed key is a hash in hexadecimal */
 
 struct load_options {
-    enum load_deed deed;
+    enum load_mode mode;
     struct server_address server;
     enum load_protocol protocol;
     uint32_t connections;
@@ -54,7 +54,7 @@ struct load_options {
     bool verify;
     double await_seconds;
     double await_from; /* Unix time at which waiting starts; 0 = now */
-    /* Only for DEED_REPLAY: */
+    /* Only for MODE_REPLAY: */
     char *const *traces;
     unsigned trace_count;
     struct read_options trace_options;

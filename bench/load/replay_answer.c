@@ -47,14 +47,14 @@ static bool take_reply(struct replayer *r, const struct asked *a, const struct h
 {
     bool is_null = reply->kind == HERD_NOTHING && r->options->protocol == LOAD_RESP;
 
-    if (reply->kind == HERD_REFUSED || (a->deed == SET && (is_null || reply->kind == HERD_NOT_STORED))) {
+    if (reply->kind == HERD_REFUSED || (a->verb == SET && (is_null || reply->kind == HERD_NOT_STORED))) {
         if (r->refusal[0] == '\0')
             snprintf(r->refusal, sizeof r->refusal, "%.*s", (int)reply->text.len,
                      (const char *)reply->text.data);
         r->counts.refused++;
         return true;
     }
-    switch (a->deed) {
+    switch (a->verb) {
     case GET:
         if (reply->kind == HERD_VALUE)
             take_hit(r, a, reply->value);

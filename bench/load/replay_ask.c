@@ -101,10 +101,10 @@ static void put_resp(struct replayer *r, const struct asked *a, uint32_t key_siz
         [GET] = "*2\r\n$3\r\nGET", [SET] = "*3\r\n$3\r\nSET", [DELETE] = "*2\r\n$3\r\nDEL"};
     char text[64];
 
-    snprintf(text, sizeof text, "%s\r\n$%u\r\n", verbs[a->deed], key_size);
+    snprintf(text, sizeof text, "%s\r\n$%u\r\n", verbs[a->verb], key_size);
     put_text(&r->out, text);
     put_key(&r->out, a->key, key_size);
-    if (a->deed == SET) {
+    if (a->verb == SET) {
         snprintf(text, sizeof text, "\r\n$%u\r\n", a->value_size);
         put_text(&r->out, text);
         put_value(&r->out, a->key, a->value_size);
@@ -117,9 +117,9 @@ static void put_memcache(struct replayer *r, const struct asked *a, uint32_t key
     static const char *const verbs[] = {[GET] = "get ", [SET] = "set ", [DELETE] = "delete "};
     char text[64];
 
-    put_text(&r->out, verbs[a->deed]);
+    put_text(&r->out, verbs[a->verb]);
     put_key(&r->out, a->key, key_size);
-    if (a->deed == SET) {
+    if (a->verb == SET) {
         snprintf(text, sizeof text, " 0 0 %u\r\n", a->value_size);
         put_text(&r->out, text);
         put_value(&r->out, a->key, a->value_size);
@@ -132,7 +132,7 @@ bool replay_ask(struct replayer *r, struct asked a)
     uint32_t key_size, value_size;
 
     sizes_of(r, a.key, &key_size, &value_size);
-    if (!reserve(&r->out, (size_t)key_size + (a.deed == SET ? a.value_size : 0) + 128))
+    if (!reserve(&r->out, (size_t)key_size + (a.verb == SET ? a.value_size : 0) + 128))
         return replay_fail(r, "not enough memory for a request");
     if (r->options->protocol == LOAD_RESP)
         put_resp(r, &a, key_size);

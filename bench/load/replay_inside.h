@@ -12,10 +12,10 @@ enum {
     SILENCE_MS = 30000
 };
 
-enum deed { GET, SET, DELETE };
+enum verb { GET, SET, DELETE };
 
 struct asked {
-    enum deed deed;
+    enum verb verb;
     uint64_t key;
     uint32_t value_size;
 };

@@ -70,7 +70,7 @@ static unsigned choose_rows(const struct sim_report *r, const struct cell *rows[
 
 const char *misses_text(const struct cell *c, char to[ADVICE_TEXT_MAX])
 {
-    return sizing_misses_text(c->ratio[MISSES], is_in_doubt(c) ? c->doubt : 0, to);
+    return sizing_misses_text(c->ratio[MISSES], is_uncertain(c) ? c->uncertainty : 0, to);
 }
 
 static void make_row(const struct sim_report *r, const struct cell *c, char text[][ADVICE_TEXT_MAX])
@@ -135,7 +135,7 @@ static void warn_of_length(FILE *f, const struct sim_report *r)
     const struct cell *rows[REPORT_SIZES_MAX];
     unsigned n = report_choice(r) != NULL ? choose_rows(r, rows) : 0, usual = usual_policy(r), told = 0;
 
-    if (n > 0 && r->run.warm_up < .5 && is_in_doubt(rows[n - 1]))
+    if (n > 0 && r->run.warm_up < .5 && is_uncertain(rows[n - 1]))
         fprintf(f, "A warm cache may hit the first read of a key, so some misses are a range. Try --warm-up "
                    "50%%.\n");
     for (unsigned i = 0; i < n; i++) {

@@ -17,7 +17,7 @@
 #include <string.h>
 
 static const double EQUAL = 1.005;
-static const double DOUBT_MAX = .015, WORTH_DOUBLING = .02;
+static const double UNCERTAINTY_MAX = .015, WORTH_DOUBLING = .02;
 
 bool has_measure(const struct sim_report *r, enum measure m)
 {
@@ -146,19 +146,19 @@ const struct cell *report_choice(const struct sim_report *r)
     return NULL;
 }
 
-bool is_in_doubt(const struct cell *c)
+bool is_uncertain(const struct cell *c)
 {
-    return c->doubt > fmin(DOUBT_MAX, sizing_tolerance(c->ratio[MISSES]));
+    return c->uncertainty > fmin(UNCERTAINTY_MAX, sizing_tolerance(c->ratio[MISSES]));
 }
 
 bool is_too_short_for(const struct cell *c)
 {
-    return c->late_doubt > DOUBT_MAX || is_far_from_warm(c);
+    return c->late_uncertainty > UNCERTAINTY_MAX || is_far_from_warm(c);
 }
 
 bool is_far_from_warm(const struct cell *c)
 {
-    return c->late_doubt > sizing_tolerance(c->ratio[MISSES]);
+    return c->late_uncertainty > sizing_tolerance(c->ratio[MISSES]);
 }
 
 static bool is_contradicted(const struct sim_report *r)

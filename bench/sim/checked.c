@@ -37,25 +37,25 @@ static struct evict_policy *writable(const struct evict_policy *p)
 /* ---- calls of the policy to its host ---- */
 
 /* Checks that the policy may use this id. Returns the replay. */
-static inline struct replay *with_item(const struct evict_policy *p, const char *deed, evict_id id)
+static inline struct replay *with_item(const struct evict_policy *p, const char *action, evict_id id)
 {
     if (id > p->replay->unique || !(p->replay->state[id] & REPLAY_RESIDENT))
         violation(&p->log,
                   "%s item %u, which is not in the cache. An id is valid from admitted() until gone() or "
                   "moved(), and 0 means no item",
-                  deed, id);
+                  action, id);
     if (p->type->queues > 0 && id != p->current)
         violation(&p->log,
                   "%s item %u, which is not the latest result of evict_host_oldest(), or was requeued since. "
                   "A node knows no other id in its queues",
-                  deed, id);
+                  action, id);
     return p->replay;
 }
 
-static inline void check_queue(const struct evict_policy *p, const char *deed, unsigned queue)
+static inline void check_queue(const struct evict_policy *p, const char *action, unsigned queue)
 {
     if (queue >= p->type->queues)
-        violation(&p->log, "%s queue %u, but .queues is %u, and the first queue is 0", deed, queue,
+        violation(&p->log, "%s queue %u, but .queues is %u, and the first queue is 0", action, queue,
                   p->type->queues);
 }
 

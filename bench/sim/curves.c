@@ -87,7 +87,7 @@ static void choose_looks(struct curves *c)
 }
 
 /* Shades the sizes for which the trace is too short. */
-static void write_doubt(FILE *f, const struct curves *c)
+static void write_uncertain_range(FILE *f, const struct curves *c)
 {
     const struct sim_report *r = c->report;
     const struct cell *good;
@@ -331,7 +331,7 @@ void curves_write(FILE *f, const struct sim_report *r, enum measure m, const str
     picture_begin(f, labels[m], &wider);
     picture_shares(f, c.low, c.high, step, c.from, &wider);
     write_sizes(f, &c);
-    write_doubt(f, &c);
+    write_uncertain_range(f, &c);
     for (size_t i = 0; i < sizeof(order) / sizeof(order[0]); i++)
         for (unsigned p = 0; p < policies_shown(r); p++)
             if (strcmp(c.look[p], order[i]) == 0)

@@ -61,10 +61,10 @@ static void write_legend(FILE *f, const struct overview *o, const char *between)
 
 static int column_width(const struct overview *o, unsigned policy)
 {
-    enum { LEAST = 7 };
+    enum { WIDTH_MIN = 7 };
     int len = (int)strlen(o->policies[policy]->name);
 
-    return len > LEAST ? len : LEAST;
+    return len > WIDTH_MIN ? len : WIDTH_MIN;
 }
 
 static void print_row(const struct overview *o, const struct sim_report *r)

@@ -47,9 +47,9 @@ static const char *apply(struct variant *v, struct field setting)
 /* Takes the end of a long name, so that there is room for the settings. */
 static void set_name(struct variant *v, const char *name)
 {
-    enum { MOST = 40 };
+    enum { SHOWN_MAX = 40 };
 
-    name += strlen(name) > MOST ? strlen(name) - MOST : 0;
+    name += strlen(name) > SHOWN_MAX ? strlen(name) - SHOWN_MAX : 0;
     for (size_t i = 0; name[i] != '\0'; i++)
         v->name[i] =
             isalnum((unsigned char)name[i]) || strchr(i > 0 ? "./-" : "./", name[i]) != NULL ? name[i] : '_';

@@ -233,7 +233,7 @@ static void write_json(FILE *f, const struct sim_report *r)
             comma, c->type->name, (unsigned long long)c->capacity, c->ratio[MISSES], c->ratio[MISSED_BYTES],
             c->error[MISSES], (unsigned long long)c->misses, (unsigned long long)c->expired,
             (unsigned long long)c->evicted, c->ratio[ORIGIN_WORK], (unsigned long long)cell_maxmemory(r, c),
-            c->ratio[MISSES] - c->doubt);
+            c->ratio[MISSES] - c->uncertainty);
         comma = ",";
     }
     fprintf(f, "\n]");

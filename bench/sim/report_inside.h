@@ -56,7 +56,7 @@ const struct cell *good_cell_at(const struct sim_report *r, unsigned size, enum 
 /* Returns the maxmemory that a node needs for this cache. */
 uint64_t cell_maxmemory(const struct sim_report *r, const struct cell *c);
 /* Returns true if a warm cache may have clearly fewer misses than this one. */
-bool is_in_doubt(const struct cell *c);
+bool is_uncertain(const struct cell *c);
 /* Returns true if a warm-up does not change that, because the trace is too short. */
 bool is_too_short_for(const struct cell *c);
 /* Returns true if the trace is so short that no advice can rest on this cell. */

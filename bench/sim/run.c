@@ -325,7 +325,7 @@ static double retention(const struct pass *p)
  * the simulated cache is filling, this is possible for each key. Later, it is at most as likely as that the
  * cache keeps any idle key for so long. Returns these possible hits as a share of the reads from step `from`
  * on. */
-static double doubt(const struct sim_trace *t, unsigned from, unsigned full, double retention)
+static double uncertainty(const struct sim_trace *t, unsigned from, unsigned full, double retention)
 {
     const struct sim_step *first = &t->steps[from], *last = &t->steps[SIM_STEPS];
     const struct sim_step *filled = &t->steps[full < SIM_STEPS / 2 ? full : SIM_STEPS / 2];
@@ -357,8 +357,8 @@ static void conclude(struct pass *p, unsigned from, unsigned full)
     conclude_measure(p, MISSED_BYTES, c->miss_bytes, c->read_bytes, all->read_bytes, t->read_bytes_all);
     conclude_measure(p, ORIGIN_WORK, c->miss_cost, all->read_cost - before->read_cost, all->read_cost,
                      t->read_cost_all);
-    c->doubt = fmin(doubt(t, from, full, kept), c->ratio[MISSES]);
-    c->late_doubt = doubt(t, from > SIM_STEPS / 2 ? from : SIM_STEPS / 2, full, kept);
+    c->uncertainty = fmin(uncertainty(t, from, full, kept), c->ratio[MISSES]);
+    c->late_uncertainty = uncertainty(t, from > SIM_STEPS / 2 ? from : SIM_STEPS / 2, full, kept);
     for (uint32_t key = 1; !p->optimal && key <= t->unique; key++)
         c->items += replay_holds(p->replay, key);
 }
@@ -561,12 +561,12 @@ void sim_check_history(const struct sim_trace *trace, struct cell *const *cells,
         struct cell *c = cells[i];
         double saved = again[i].done ? fmin(again[i].ratio[MISSES] - c->ratio[MISSES], c->ratio[MISSES]) : 0;
 
-        /* Without evictions, only the first reads are in doubt. Once LRU is full, its history does not
+        /* Without evictions, only the first reads are uncertain. Once LRU is full, its history does not
          * matter. */
         if (c->evicted == 0 || strcmp(c->type->name, "lru") == 0)
             continue;
-        c->doubt = fmax(c->doubt, saved);
-        c->late_doubt = fmax(c->late_doubt, saved);
+        c->uncertainty = fmax(c->uncertainty, saved);
+        c->late_uncertainty = fmax(c->late_uncertainty, saved);
     }
     free(again);
 }

@@ -21,8 +21,8 @@ struct cell {
     /* The memory of the policy at the end. It is only known with as_served. */
     uint64_t metadata_bytes;
     /* The part of the miss ratio that a cache with a longer history might not have, see run.c. */
-    double doubt;
-    double late_doubt;       /* the same for the second half of the trace, even without a warm-up */
+    double uncertainty;
+    double late_uncertainty; /* the same for the second half of the trace, even without a warm-up */
     uint64_t evicted, items; /* items: in the cache at the end; 0 if they were not counted */
     double packed;  /* for a single cell with packed_power: the part of their size that these items take */
     double seconds; /* CPU time */
@@ -48,7 +48,7 @@ struct sim_run_options {
 /* Simulates the cells on several threads, which share the trace. */
 void sim_run(const struct sim_trace *, struct cell *cells, unsigned count, const struct sim_run_options *);
 /* Policies that count uses go on learning long after the cache is full. So this simulates finished cells
- * again with half as much history, and raises their doubt by what that costs. It does nothing without a
+ * again with half as much history, and raises their uncertainty by what that costs. It does nothing without a
  * warm-up. */
 void sim_check_history(const struct sim_trace *, struct cell *const *cells, unsigned count,
                        const struct sim_run_options *);

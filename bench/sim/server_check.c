@@ -110,7 +110,7 @@ static bool differs_from_node(const struct sim_report *r, const struct cell *c, 
     const struct sim_trace *t = r->trace;
     double counted = counted_misses(t), most = sizing_tolerance(counted) + c->error[MISSES];
 
-    if (counted > c->ratio[MISSES] + most || counted < c->ratio[MISSES] - c->doubt - most)
+    if (counted > c->ratio[MISSES] + most || counted < c->ratio[MISSES] - c->uncertainty - most)
         return lacks_fills(r, why) ||
                object(why, "The node may have been warming up, or its memory may hold keys that\n"
                            "the trace does not show, for example replicas. Try corral advise.");

@@ -24,8 +24,8 @@ def raise_error(text):
 class Client:
     decoder = Decoder(string=bytes.decode, error=raise_error)
 
-    def __init__(self, seed, ports, hosts, patience):
-        self.random, self.ports, self.hosts, self.patience, self.file = random.Random(seed), ports, hosts, patience, None
+    def __init__(self, seed, ports, hosts, timeout):
+        self.random, self.ports, self.hosts, self.timeout, self.file = random.Random(seed), ports, hosts, timeout, None
 
     def __call__(self, *words):
         self.send(words)
@@ -53,7 +53,7 @@ class Client:
         while True:
             try:
                 self.place = self.random.choice(self.hosts), self.random.choice(self.ports)
-                self.socket = machine.connect(self.place, self.patience)
+                self.socket = machine.connect(self.place, self.timeout)
                 self.file = self.socket.makefile("rb")
                 return
             except OSError:

@@ -14,37 +14,29 @@
 
 #define MS INT64_C(1000000)
 
-enum { AT_ONCE_MOST = 20, CONNECT_MS = 500, REST_MS = 50, READ_SIZE = 65536 };
+enum { AT_ONCE_MAX = 20, CONNECT_MS = 500, REST_MS = 50, READ_SIZE = 65536 };
 
-const struct fill_profiles ordinary = {"ordinary", 0, 8, 0, {6, 3, 1}, 4, 1, 30, 60, 4, 4, false};
+const struct behaviour ordinary = {"ordinary", 0, 8, 0, {6, 3, 1}, 4, 1, 30, 60, 4, 4, false};
 /* Eager clients read the same keys again and again, so that other nodes keep copies of them. Authors change
  * these keys from time to time. */
-const struct fill_profiles eager = {"eager", 8, 2, 1, {1, 0, 0}, 1, 1, 0, 40 * 60, 1, 0, false};
-const struct fill_profiles author = {"author", 8, 2, 0, {7, 12, 1}, 1, 1, 400, 60, 8, 4, false};
+const struct behaviour eager = {"eager", 8, 2, 1, {1, 0, 0}, 1, 1, 0, 40 * 60, 1, 0, false};
+const struct behaviour author = {"author", 8, 2, 0, {7, 12, 1}, 1, 1, 400, 60, 8, 4, false};
 /* Busy clients send as many requests as possible. */
-const struct fill_profiles busy = {"busy", 10, 80, 0, {6, 3, 1}, 16, AT_ONCE_MOST, 0, 8000, 4000, 50, false};
+const struct behaviour busy = {"busy", 10, 80, 0, {6, 3, 1}, 16, AT_ONCE_MAX, 0, 8000, 4000, 50, false};
 /* Readers read many keys at once. Each key changes only every few seconds, so most keys have a standby copy
  * when their node dies. */
-const struct fill_profiles reader = {"reader",
-                                     FIRST_PAGE,
-                                     FIRST_REPEATED - FIRST_PAGE,
-                                     0,
-                                     {50, 15, 1},
-                                     KEYS_AT_ONCE,
-                                     AT_ONCE_MOST,
-                                     0,
-                                     8000,
-                                     400,
-                                     0,
-                                     false};
+const struct behaviour reader = {"reader",    FIRST_PAGE,  FIRST_REPEATED - FIRST_PAGE,
+                                 0,           {50, 15, 1}, KEYS_AT_ONCE,
+                                 AT_ONCE_MAX, 0,           8000,
+                                 400,         0,           false};
 /* Repeaters send pipelines that write and read the same few keys several times. */
-const struct fill_profiles repeater = {
-    "repeating", FIRST_REPEATED, KEY_COUNT - FIRST_REPEATED, 3, {8, 11, 1}, 1, AT_ONCE_MOST, 10, 1000, 50, 40,
+const struct behaviour repeater = {
+    "repeating", FIRST_REPEATED, KEY_COUNT - FIRST_REPEATED, 3, {8, 11, 1}, 1, AT_ONCE_MAX, 10, 1000, 50, 40,
     true};
 
 struct client {
     struct scene *scene;
-    const struct fill_profiles *fill_profiles;
+    const struct behaviour *behaviour;
     enum dialect dialect;
     unsigned number;
     uint64_t rng;
@@ -61,8 +53,8 @@ struct client {
     unsigned favourite;
     unsigned left; /* requests left for this node */
 
-    struct request asked[AT_ONCE_MOST];
-    int64_t begins[AT_ONCE_MOST];
+    struct request asked[AT_ONCE_MAX];
+    int64_t begins[AT_ONCE_MAX];
     unsigned asked_count;
     unsigned answered;
     unsigned large;   /* of four values in this pipeline, so many are large */
@@ -100,7 +92,7 @@ static void wake_at(struct client *c, int64_t when)
         c->scene->next_wake = when;
 }
 
-struct client *client_new(struct scene *scene, const struct fill_profiles *fill_profiles, uint64_t seed,
+struct client *client_new(struct scene *scene, const struct behaviour *behaviour, uint64_t seed,
                           unsigned number)
 {
     struct client *c = calloc(1, sizeof *c);
@@ -110,10 +102,10 @@ struct client *client_new(struct scene *scene, const struct fill_profiles *fill_
         exit(2);
     }
     *c = (struct client){.scene = scene,
-                         .fill_profiles = fill_profiles,
-                         .dialect = fill_profiles->varies ? number % DIALECTS
-                                    : number % 2 == 0     ? RESP
-                                                          : MEMCACHED,
+                         .behaviour = behaviour,
+                         .dialect = behaviour->varies ? number % DIALECTS
+                                    : number % 2 == 0 ? RESP
+                                                      : MEMCACHED,
                          .number = number,
                          .rng = seed * 1000003 + number,
                          .fd = -1};
@@ -180,15 +172,15 @@ void client_free(struct client **client)
 
 static unsigned choose_key(struct client *c)
 {
-    const struct fill_profiles *h = c->fill_profiles;
+    const struct behaviour *b = c->behaviour;
 
-    return h->first_key + (c->favourite + below(c, h->favourites > 0 ? h->favourites : h->keys)) % h->keys;
+    return b->first_key + (c->favourite + below(c, b->favourites > 0 ? b->favourites : b->keys)) % b->keys;
 }
 
 static void choose(struct client *c, struct request *r)
 {
     static uint64_t written;
-    const unsigned *weights = c->fill_profiles->weights;
+    const unsigned *weights = c->behaviour->weights;
     unsigned chance = below(c, weights[GET] + weights[SET] + weights[DEL]);
 
     *r = (struct request){.kind = chance < weights[GET]                  ? GET
@@ -202,20 +194,20 @@ static void choose(struct client *c, struct request *r)
     if (r->kind == SET) {
         r->value = 2 * ++written + (below(c, 4) < c->large); /* see key_name() */
     } else if (r->kind == DEL && is_resp(c->dialect)) {
-        if (below(c, c->fill_profiles->removals_for_group) == 0 && !c->scene->is_quiet)
+        if (below(c, c->behaviour->removals_for_group) == 0 && !c->scene->is_quiet)
             request_widen(r, below(c, 2) ? BY_PREFIX : BY_TAG);
         else
             r->removal = below(c, 2) ? BY_KEY : BY_INVALIDATE;
-    } else if (r->kind == GET && c->fill_profiles->reads_at_once > 1 && below(c, 2) == 0) {
+    } else if (r->kind == GET && c->behaviour->reads_at_once > 1 && below(c, 2) == 0) {
         /* Some keys are neighbours, too. */
-        unsigned last = c->fill_profiles->first_key + c->fill_profiles->keys;
+        unsigned last = c->behaviour->first_key + c->behaviour->keys;
 
-        for (unsigned more = below(c, c->fill_profiles->reads_at_once);
+        for (unsigned more = below(c, c->behaviour->reads_at_once);
              more > 0 && r->keys[r->count - 1] + 1u < last; more--, r->count++)
             r->keys[r->count] = (uint16_t)(r->keys[r->count - 1] + 1);
     }
-    if (is_resp(c->dialect) && c->fill_profiles->joint > 0 && request_may_join(r) &&
-        below(c, c->fill_profiles->joint) == 0)
+    if (is_resp(c->dialect) && c->behaviour->joint > 0 && request_may_join(r) &&
+        below(c, c->behaviour->joint) == 0)
         r->together = below(c, 2) ? IN_SCRIPT : IN_TRANSACTION;
 }
 
@@ -246,7 +238,7 @@ static void send_more(struct client *c)
 
 static void ask(struct client *c)
 {
-    unsigned most = c->fill_profiles->at_once;
+    unsigned most = c->behaviour->at_once;
 
     if (c->left == 0 || c->scene->is_ending) {
         go_away(c);
@@ -259,7 +251,7 @@ static void ask(struct client *c)
     c->left -= c->asked_count;
     c->answered = 0;
     c->out.length = c->sent = 0;
-    if (c->fill_profiles->varies) {
+    if (c->behaviour->varies) {
         c->large = 2 * below(c, 3);
         c->unusual = 2 * below(c, 3);
     }
@@ -279,8 +271,8 @@ static void ask(struct client *c)
 
 static void think(struct client *c)
 {
-    if (c->fill_profiles->think_ms > 0)
-        wake_at(c, moment() + (int64_t)below(c, c->fill_profiles->think_ms * 1000) * (MS / 1000));
+    if (c->behaviour->think_ms > 0)
+        wake_at(c, moment() + (int64_t)below(c, c->behaviour->think_ms * 1000) * (MS / 1000));
     else
         ask(c);
 }
@@ -297,8 +289,8 @@ static void connect_somewhere(struct client *c)
 
     c->node = 1 + below(c, c->scene->nodes);
     c->max_wait = max_wait_ms[below(c, 3)] * MS;
-    c->favourite = below(c, c->fill_profiles->keys);
-    c->left = 1 + below(c, 2 * c->fill_profiles->stay);
+    c->favourite = below(c, c->behaviour->keys);
+    c->left = 1 + below(c, 2 * c->behaviour->stay);
     c->asked_count = c->answered = 0;
     c->in.length = 0;
     c->is_connected = c->has_asked = false;
@@ -416,7 +408,7 @@ uint64_t client_requests(const struct client *c)
     return c->requests;
 }
 
-const struct fill_profiles *client_fill_profiles(const struct client *c)
+const struct behaviour *client_behaviour(const struct client *c)
 {
-    return c->fill_profiles;
+    return c->behaviour;
 }

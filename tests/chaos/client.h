@@ -21,7 +21,7 @@ struct scene {
 
 /* How a client behaves: its keys, the ratio of GET, SET and DEL, how many requests it sends at once, how long
  * it pauses before that, and how many requests it sends to one node. */
-struct fill_profiles {
+struct behaviour {
     const char *name;
     unsigned first_key;
     unsigned keys;
@@ -36,11 +36,11 @@ struct fill_profiles {
     bool varies; /* it may have any dialect, and each pipeline has its own mix of commands and sizes */
 };
 
-extern const struct fill_profiles ordinary, eager, author, busy, reader, repeater;
+extern const struct behaviour ordinary, eager, author, busy, reader, repeater;
 
 struct client;
 
-struct client *client_new(struct scene *scene, const struct fill_profiles *fill_profiles, uint64_t seed,
+struct client *client_new(struct scene *scene, const struct behaviour *behaviour, uint64_t seed,
                           unsigned number);
 void client_free(struct client **client);
 
@@ -54,7 +54,7 @@ int64_t client_oldest(
     const struct client *client); /* when its oldest unanswered request began; INT64_MAX: there is none */
 int64_t client_wakes(const struct client *client);
 uint64_t client_requests(const struct client *client);
-const struct fill_profiles *client_fill_profiles(const struct client *client);
+const struct behaviour *client_behaviour(const struct client *client);
 
 /* Returns the time in nanoseconds by the clock of all histories. No two calls return the same. */
 int64_t moment(void);

@@ -19,7 +19,7 @@
 enum {
     EVENTS = 256,
     COMPARE_MS = 5,
-    COMPARE_LEAST = 200, /* the least number of values of a key */
+    COMPARE_MIN = 200, /* the least number of values of a key */
     PROGRESS_S = 60,
     KINDS = 6,
 };
@@ -28,7 +28,7 @@ static struct client **clients;
 static unsigned count;
 static struct scene scene;
 
-static void add_clients(const struct fill_profiles *fill_profiles, unsigned more, uint64_t seed)
+static void add_clients(const struct behaviour *behaviour, unsigned more, uint64_t seed)
 {
     clients = reallocarray(clients, count + more + 1, sizeof *clients);
     if (clients == NULL) {
@@ -36,7 +36,7 @@ static void add_clients(const struct fill_profiles *fill_profiles, unsigned more
         exit(2);
     }
     for (; more > 0; more--, count++)
-        clients[count] = client_new(&scene, fill_profiles, seed, count);
+        clients[count] = client_new(&scene, behaviour, seed, count);
 }
 
 static void wake_clients(void)
@@ -71,17 +71,16 @@ static void compare(void)
         if (client_oldest(clients[i]) < oldest)
             oldest = client_oldest(clients[i]);
     }
-    judge_compare(scene.judge, oldest, COMPARE_LEAST);
+    judge_compare(scene.judge, oldest, COMPARE_MIN);
 }
 
-static uint64_t requests(const struct fill_profiles *fill_profiles)
+static uint64_t requests(const struct behaviour *behaviour)
 {
     uint64_t sum = 0;
 
     for (unsigned i = 0; i < count; i++)
-        sum += fill_profiles == NULL || client_fill_profiles(clients[i]) == fill_profiles
-                   ? client_requests(clients[i])
-                   : 0;
+        sum +=
+            behaviour == NULL || client_behaviour(clients[i]) == behaviour ? client_requests(clients[i]) : 0;
     return sum;
 }
 
@@ -133,8 +132,8 @@ static void play(void)
 
 int main(int argc, char **argv)
 {
-    static const struct fill_profiles *const kinds[KINDS] = {&ordinary, &eager,  &author,
-                                                             &busy,     &reader, &repeater};
+    static const struct behaviour *const kinds[KINDS] = {&ordinary, &eager,  &author,
+                                                         &busy,     &reader, &repeater};
     struct epoll_event end = {.events = EPOLLIN};
     uint64_t seed, all;
     bool is_right;

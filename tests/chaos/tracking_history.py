@@ -11,7 +11,7 @@ answers counts, because a frozen node sends nothing."""
 from history import OK, Violation
 
 READ, DROP, PING, WRITE = "READ", "DROP", "PING", "WRITE"
-GAP_MOST = 0.1  # seconds that count at most between two replies
+GAP_MAX = 0.1  # seconds that count at most between two replies
 
 
 def check(history, limit):
@@ -32,7 +32,7 @@ def check(history, limit):
             if o.value is not None:
                 stored[o.key, o.value] = o.end
         else:
-            clock += 0 if heard is None else min(o.end - heard, GAP_MOST)
+            clock += 0 if heard is None else min(o.end - heard, GAP_MAX)
             heard = o.end
         if o.kind == READ:
             copies[o.key] = o

@@ -12,7 +12,7 @@ from machine import Event, now
 from nodes import SEATS
 
 SETTLE = 10  # seconds after a fault in which the cluster may still find out that keys are lost
-PATIENCE = 120  # seconds for each step of an interlude
+STEP_TIMEOUT_S = 120  # seconds for each step of an interlude
 HANDOVER = 1  # seconds after its SIGTERM in which a node hands over its slots
 FREEZE = (0.1, 0.2)  # seconds for which a node that stops is frozen
 STEP = 0.02  # seconds between two looks at the processes
@@ -148,10 +148,10 @@ class Weather:
             self.watch()
 
     def wait(self, complaint, condition):
-        limit = now() + PATIENCE
+        limit = now() + STEP_TIMEOUT_S
         while not condition():
             if now() > limit:
-                raise Broken("%s within %d s" % (complaint, PATIENCE))
+                raise Broken("%s within %d s" % (complaint, STEP_TIMEOUT_S))
             self.sleep_until(now() + 0.1)
 
     def watch(self):

@@ -9,7 +9,7 @@ from history import OK, REFUSED, UNKNOWN, Operation
 from machine import ADDRESS, now
 from probe import PORT
 
-PATIENCE = 5  # seconds until a client connects to another node
+TIMEOUT_S = 5  # seconds until a client connects to another node
 ENDING = 60   # seconds until all clients have ended. If no node runs, they try to connect for ever
 SHOWN = 3     # violations of each kind
 
@@ -25,7 +25,7 @@ class Workload:
 
     def client(self, kind=Client):
         self.clients += 1
-        return kind("%s %d %d" % (self.NAME, self.seed, self.clients), [PORT], self.hosts, PATIENCE)
+        return kind("%s %d %d" % (self.NAME, self.seed, self.clients), [PORT], self.hosts, TIMEOUT_S)
 
     def run(self, task, *arguments):
         def guarded():

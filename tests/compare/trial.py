@@ -14,7 +14,7 @@ from verdict import ERRORS, MESSAGES, MISSES, STALE, TRAFFIC, Result
 MEMORY_MB = 96  # of all nodes together
 RETURNS_S = 25  # by then, the joint node has returned all keys of up to 50 KB
 # On a busy machine, a late answer must not count as an error or a miss.
-PATIENCE = flags({"cluster_forward_timeout": 60000, "cluster_hold_ms": 60000})
+LONG_TIMEOUTS = flags({"cluster_forward_timeout": 60000, "cluster_hold_ms": 60000})
 
 
 class TooSlow(Exception):
@@ -41,7 +41,7 @@ class Trial(contextlib.ExitStack):
         elif self.size == 1:
             self.nodes = [self.enter_context(Corral(*memory, *flags(options), program=self.program))]
         else:
-            self.cluster = self.enter_context(Cluster(self.size, *memory, *PATIENCE, *flags(options), program=self.program))
+            self.cluster = self.enter_context(Cluster(self.size, *memory, *LONG_TIMEOUTS, *flags(options), program=self.program))
             with Client(self.cluster.nodes[0].client_port) as client:
                 self.slots = client("CLUSTER", "SLOTS")
             self.nodes = sorted(self.cluster.nodes, key=lambda node: not self.holds(node, 0))

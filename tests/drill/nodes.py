@@ -10,14 +10,14 @@ from lib.process import flags  # noqa: E402
 from lib.resp import ReplyError  # noqa: E402
 from lib.servers import BIN, Cluster, Corral  # noqa: E402
 
-PATIENCE = 120  # seconds
+TIMEOUT_S = 120  # seconds
 
 
 class Connection:
     """Selects the database that each call names."""
 
     def __init__(self, port):
-        self.client, self.db = Client(port, PATIENCE, raises=False), 0
+        self.client, self.db = Client(port, TIMEOUT_S, raises=False), 0
 
     def pipeline(self, db, requests):
         selects, self.db = [("SELECT", db)] * (db != self.db), db

@@ -5,7 +5,7 @@
 #include "server/base/disk/compress.h"
 #include "tests/fuzz/target.h"
 
-enum { PLAIN_MOST = 4 << 20 };
+enum { PLAIN_MAX = 4 << 20 };
 
 static void round_trip(struct compressor *c, struct decompressor *d, struct slice bytes)
 {
@@ -30,8 +30,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *in, size_t len)
     struct slice plain;
 
     if (c != NULL && d != NULL) {
-        if (decompressor_run(d, (struct slice){in, len}, PLAIN_MOST, &plain))
-            HOLDS(plain.len <= PLAIN_MOST);
+        if (decompressor_run(d, (struct slice){in, len}, PLAIN_MAX, &plain))
+            HOLDS(plain.len <= PLAIN_MAX);
         else
             HOLDS(errno == EBADMSG || errno == ENOMEM);
         decompressor_restart(d);

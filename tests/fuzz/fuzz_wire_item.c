@@ -9,13 +9,13 @@ static void check_answer(struct slice rest)
     static struct worker worker;
     const uint8_t *end = rest.data + rest.len;
     enum taken_what what;
-    struct wire_item p;
+    struct wire_item item;
 
     for (const uint8_t *from = rest.data;
-         move_cut_item(&worker, &rest, &(struct call_answer){.written = worker.now}, &what, &p);
+         move_cut_item(&worker, &rest, &(struct call_answer){.written = worker.now}, &what, &item);
          from = rest.data) {
         HOLDS(rest.data > from && rest.data + rest.len == end && what <= TAKEN_NO_ROOM);
-        HOLDS(what == TAKEN_WIRE_ITEM ? p.key.data > from && p.key.data + p.key.len <= rest.data
+        HOLDS(what == TAKEN_WIRE_ITEM ? item.key.data > from && item.key.data + item.key.len <= rest.data
                                       : rest.data == from + 1);
     }
 }
@@ -23,17 +23,17 @@ static void check_answer(struct slice rest)
 int LLVMFuzzerTestOneInput(const uint8_t *in, size_t len)
 {
     struct slice rest = {in, len};
-    struct wire_item p;
+    struct wire_item item;
 
     check_answer(rest);
     while (rest.len > 0) {
         const uint8_t *from = rest.data;
 
-        if (!wire_item_take(&rest, &p))
+        if (!wire_item_take(&rest, &item))
             return 0;
         size_t size = (size_t)(rest.data - from);
         uint8_t *back = malloc(size);
-        HOLDS(back != NULL && wire_item_size(&p) == size && wire_item_put(back, &p) == back + size);
+        HOLDS(back != NULL && wire_item_size(&item) == size && wire_item_put(back, &item) == back + size);
         HOLDS(memcmp(back, from, size) == 0);
         free(back);
     }

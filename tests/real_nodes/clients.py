@@ -44,7 +44,7 @@ class Clients:
     def __init__(self, cluster):
         self.cluster, self.is_over, self.lock = cluster, False, threading.Lock()
         self.counts, self.wrong = collections.Counter(), collections.defaultdict(set)
-        self.doubts_misses = False
+        self.ignores_misses = False
         self.resting = self.keys("resting", RESTING)
         self.busy = {k: self.keys(k, BUSY) for k in cluster.places}
         self.threads = [threading.Thread(target=self.work, args=[k], daemon=True) for k in cluster.places]
@@ -68,18 +68,18 @@ class Clients:
             thread.join()
 
     @contextlib.contextmanager
-    def doubting_misses(self, is_doubting):
+    def ignoring_misses(self, is_ignoring):
         """During a failover, 0.2.0 may report a kept key as missing although it survives. Later reads decide."""
-        self.doubts_misses = is_doubting
+        self.ignores_misses = is_ignoring
         yield
-        self.doubts_misses = False
+        self.ignores_misses = False
 
     def send(self, connection, commands, keys):
         """Returns the keys whose requests have failed."""
         requests = [key.request(command) for command, key in zip(commands, keys)]
-        doubts_misses = self.doubts_misses
+        ignores_misses = self.ignores_misses
         kinds = list(map(Key.judge, keys, requests, connection.pipeline(requests)))
-        if doubts_misses or self.doubts_misses:
+        if ignores_misses or self.ignores_misses:
             kinds = ["errors" if kind == "lost" else kind for kind in kinds]
         with self.lock:
             self.counts.update(kinds)
@@ -89,10 +89,10 @@ class Clients:
         return [key for key, kind in zip(keys, kinds) if kind == "errors"]
 
     def work(self, k):
-        connection, dice = Connection(k, 5), random.Random(k)
+        connection, rng = Connection(k, 5), random.Random(k)
         while not self.is_over:
-            commands = dice.choices(["GET", "SET", "DEL"], [12, 7, 1], k=BATCH)
-            has_failed = self.send(connection, commands, dice.sample(self.busy[k], BATCH))
+            commands = rng.choices(["GET", "SET", "DEL"], [12, 7, 1], k=BATCH)
+            has_failed = self.send(connection, commands, rng.sample(self.busy[k], BATCH))
             time.sleep(0.1 if has_failed else PAUSE)
         connection.close()
 

@@ -106,12 +106,12 @@ class Application(threading.Thread):
                           file=log)
 
 
-def seconds_with_errors(requests, patience):
-    """Adds up the times from the start of a failed request to its end. A request that takes longer than `patience` has
+def seconds_with_errors(requests, timeout):
+    """Adds up the times from the start of a failed request to its end. A request that takes longer than `timeout` has
     failed, too, so that a library cannot hide an outage by waiting or retrying."""
     total, last = 0, None
     for request in requests:
-        if request.reply.startswith("error") or request.ended - request.began > patience:
+        if request.reply.startswith("error") or request.ended - request.began > timeout:
             total += request.ended - (last if last is not None and request.began - last < SAME_OUTAGE else request.began)
             last = request.ended
     return total

@@ -74,45 +74,46 @@ static bool can_talk(const struct fleet *f, unsigned a, unsigned b)
 
 static struct fleet_replica *add_replica(struct fleet_node *standby_node, const struct fleet_node *of)
 {
-    struct fleet_replica *e = zeroes(1, sizeof *e);
+    struct fleet_replica *replica = zeroes(1, sizeof *replica);
 
-    *e = (struct fleet_replica){.older = standby_node->standby->replicas,
-                                .holder = cluster_self(of->cluster),
-                                .manifest = zeroes(granules_in(of->fleet), sizeof *e->manifest),
-                                .value = zeroes(granules_in(of->fleet), sizeof *e->value)};
-    return standby_node->standby->replicas = e;
+    *replica = (struct fleet_replica){.older = standby_node->standby->replicas,
+                                      .holder = cluster_self(of->cluster),
+                                      .manifest = zeroes(granules_in(of->fleet), sizeof *replica->manifest),
+                                      .value = zeroes(granules_in(of->fleet), sizeof *replica->value)};
+    return standby_node->standby->replicas = replica;
 }
 
 static struct fleet_replica *find_replica(const struct fleet_node *n, const struct holder *holder)
 {
-    struct fleet_replica *e = n->standby->replicas;
+    struct fleet_replica *replica = n->standby->replicas;
 
-    while (e != NULL && !holder_equals(&e->holder, holder))
-        e = e->older;
-    return e != NULL && !e->is_deleted ? e : NULL;
+    while (replica != NULL && !holder_equals(&replica->holder, holder))
+        replica = replica->older;
+    return replica != NULL && !replica->is_deleted ? replica : NULL;
 }
 
 static bool on_manifest_entry(void *owner, const struct holder *dead, unsigned g, struct manifest_entry *out)
 {
-    struct fleet_replica *e = find_replica(owner, dead);
+    struct fleet_replica *replica = find_replica(owner, dead);
 
-    if (e == NULL || e->manifest[g].data_epoch.number == 0)
+    if (replica == NULL || replica->manifest[g].data_epoch.number == 0)
         return false;
-    e->is_closed = true;
-    *out = e->manifest[g];
-    out->is_second = e->is_second;
-    out->fence_count = e->fence_count;
+    replica->is_closed = true;
+    *out = replica->manifest[g];
+    out->is_second = replica->is_second;
+    out->fence_count = replica->fence_count;
     return true;
 }
 
 static void on_takes_over(void *owner, unsigned g, const struct holder *dead, enum promotion kind)
 {
     struct fleet_node *n = owner;
-    const struct fleet_replica *e = find_replica(n, dead);
+    const struct fleet_replica *replica = find_replica(n, dead);
 
     /* The claim must have come from this replica. Any other one may be outdated. */
-    CHECK(kind == PROMOTION_NONE || (e != NULL && e->is_closed && e->manifest[g].data_epoch.number > 0));
-    n->standby->promotions[g] = (struct fleet_promotion){kind, kind != PROMOTION_NONE ? e : NULL};
+    CHECK(kind == PROMOTION_NONE ||
+          (replica != NULL && replica->is_closed && replica->manifest[g].data_epoch.number > 0));
+    n->standby->promotions[g] = (struct fleet_promotion){kind, kind != PROMOTION_NONE ? replica : NULL};
     n->fleet->promotions[kind]++;
 }
 
@@ -180,14 +181,14 @@ static void read_and_write(struct fleet_node *n, unsigned g)
 
 /* ---- the holder ---- */
 
-static void write_replica(const struct fleet_node *n, struct fleet_replica *e)
+static void write_replica(const struct fleet_node *n, struct fleet_replica *replica)
 {
-    cluster_manifest(n->cluster, e->manifest);
+    cluster_manifest(n->cluster, replica->manifest);
     for (unsigned g = 0; g < granules_in(n->fleet); g++) {
-        e->manifest[g].has_items = e->manifest[g].items == n->items[g];
-        e->value[g] = n->value[g];
+        replica->manifest[g].has_items = replica->manifest[g].items == n->items[g];
+        replica->value[g] = n->value[g];
     }
-    e->fence_count = n->standby->fence_count;
+    replica->fence_count = n->standby->fence_count;
 }
 
 static bool standby_runs(const struct fleet_node *n)
@@ -220,7 +221,7 @@ static void choose_standby(struct fleet_node *n)
 }
 
 /* Returns true if changes can be committed now. */
-static bool tend_standby(struct fleet_node *n)
+static bool update_standby(struct fleet_node *n)
 {
     struct fleet_standby *s = n->standby;
     int64_t now = world_now_us(n->fleet->world);
@@ -251,7 +252,7 @@ void fleet_standbys_step(struct fleet_node *n)
 
     if (!world_connects(n->fleet->world, n->index, n->index))
         return; /* it is frozen */
-    settles = tend_standby(n);
+    settles = update_standby(n);
     for (unsigned g = 0; settles && g < granules_in(n->fleet); g++) {
         if (!n->serves[g] || state->source[g] == SOURCE_AWAITED || !fleet_serves(n->fleet, n->index, g))
             continue;
@@ -282,11 +283,11 @@ void fleet_standbys_end(struct fleet_node *n)
 {
     if (n->standby == NULL)
         return;
-    for (struct fleet_replica *e = n->standby->replicas, *older; e != NULL; e = older) {
-        older = e->older;
-        free(e->manifest);
-        free(e->value);
-        free(e);
+    for (struct fleet_replica *replica = n->standby->replicas, *older; replica != NULL; replica = older) {
+        older = replica->older;
+        free(replica->manifest);
+        free(replica->value);
+        free(replica);
     }
     free(n->standby->promotions);
     free(n->standby->fence_count_of);
@@ -310,10 +311,10 @@ bool fleet_is_protected(const struct fleet *f, unsigned node)
 
 void fleet_add_second_standby(struct fleet *f, unsigned node, unsigned second)
 {
-    struct fleet_replica *e = add_replica(&f->nodes[second], &f->nodes[node]);
+    struct fleet_replica *replica = add_replica(&f->nodes[second], &f->nodes[node]);
 
-    write_replica(&f->nodes[node], e);
-    e->is_second = true;
+    write_replica(&f->nodes[node], replica);
+    replica->is_second = true;
 }
 
 void fleet_drop_replica(struct fleet *f, unsigned node)

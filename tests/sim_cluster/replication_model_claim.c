@@ -38,7 +38,7 @@
 enum { MISTAKES(MISTAKE_NAME) };
 
 enum { DONOR, RECIPIENT, DONORS_STANDBY, RECIPIENTS_STANDBY, SECOND_STANDBY, OWNER, NODES, NOBODY = NODES };
-enum { HOLDERS = 2, STANDBYS = 3, VOTERS = 3, MOST = 2 };
+enum { HOLDERS = 2, STANDBYS = 3, VOTERS = 3, QUORUM = 2 };
 
 /* A data epoch is one byte: 3 bits for its number, 3 for its founder and 2 for its transfers. 0: none. */
 enum { TRANSFERS = 3, FOUNDER_SHIFT = 2, NUMBER_SHIFT = 5 };
@@ -147,7 +147,7 @@ static void check_lease(struct claim *c, unsigned n)
 
     for (unsigned v = 0; v < VOTERS; v++)
         grants += relies_on(c, n, v) || (c->node[n].robbed >> v & 1);
-    if (grants < MOST)
+    if (grants < QUORUM)
         stop_serving(&c->node[n]);
 }
 
@@ -251,7 +251,7 @@ static bool begins(void *state, unsigned n)
 {
     struct claim *c = state;
 
-    if (n == c->dead || c->node[n].serves || vouching(c, n, VOTERS) < MOST)
+    if (n == c->dead || c->node[n].serves || vouching(c, n, VOTERS) < QUORUM)
         return false;
     c->node[n].since = c->node[n].data_epoch;
     return c->node[n].serves = true;
@@ -276,7 +276,7 @@ static bool gives(void *state, unsigned variant)
     unsigned vouches = vouching(c, DONOR, VOTERS);
 
     (void)variant;
-    if (c->dead != NOBODY || c->transfer != 0 || (donor->serves && vouches < MOST) ||
+    if (c->dead != NOBODY || c->transfer != 0 || (donor->serves && vouches < QUORUM) ||
         (donor->data_epoch & TRANSFERS) == TRANSFERS)
         return false;
     for (unsigned v = 0; v < VOTERS && c->mistake != LAGGING_VOTER; v++) {
@@ -526,13 +526,13 @@ static const char *judge(void *state)
             return "two nodes serve the granule";
         if (node->is_old)
             return "a client reads an old value";
-        node->fence_count = node->fence_count && vouching(c, n, VOTERS) < MOST;
+        node->fence_count = node->fence_count && vouching(c, n, VOTERS) < QUORUM;
         if (may_reply(c, n))
             clients_write(c, n);
         /* While it pulls, the recipient also depends on the donor's standby. */
         if (n < HOLDERS && !c->false_death && standbys_of(c, n) > 0 && manifest_is_settled(c, n) &&
-            manifest_is_settled(c, DONOR) && vouching(c, n, c->mistake == OWN_VOTER ? VOTERS : n) >= MOST &&
-            (n == DONOR || vouching(c, n, DONOR) >= MOST))
+            manifest_is_settled(c, DONOR) && vouching(c, n, c->mistake == OWN_VOTER ? VOTERS : n) >= QUORUM &&
+            (n == DONOR || vouching(c, n, DONOR) >= QUORUM))
             c->is_protected = true;
     }
     return NULL;

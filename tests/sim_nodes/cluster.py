@@ -17,7 +17,7 @@ from sentinel_history import Life
 from workload import Client, Gone, PORT
 
 MEMCACHE_PORT = 11211
-SEEDS_MOST = 3
+SEEDS_MAX = 3
 KEPT_LOST = 3  # the exit code of a node that could not hand over its kept keys
 MODEL = 15  # the host of the model, see writes.py
 SECRET_FILE = "secret"
@@ -31,7 +31,7 @@ class Cluster:
         """`shared` is the descriptor of the world."""
         self.plan, self.folder, self.shared = plan, folder, shared
         self.places = range(1, plan.nodes + plan.spares + 1)
-        self.seeds = range(1, min(plan.nodes, SEEDS_MOST) + 1)
+        self.seeds = range(1, min(plan.nodes, SEEDS_MAX) + 1)
         self.processes = {}    # of each node that runs: its number in the world, and the real process
         self.stopping = set()  # the nodes that have got SIGTERM
         self.exits = []        # the node and the exit code of each process that has ended, and whether it was told to
@@ -45,7 +45,7 @@ class Cluster:
         self.write_secrets()
         if plan.has_journal:
             disk.prepare(folder)
-        self.disk_dice = random.Random("disks: %d" % plan.seed)
+        self.disk_rng = random.Random("disks: %d" % plan.seed)
         for k in self.places:
             self.repair_disk(k)
 
@@ -144,8 +144,8 @@ class Cluster:
             process.kill()
             process.wait()
             world.killed(number)
-            if self.disk_dice.random() < 0.7:  # the whole machine has crashed
-                disk.lose_unsynced_votes(self.vote_file(k), self.disk_dice)
+            if self.disk_rng.random() < 0.7:  # the whole machine has crashed
+                disk.lose_unsynced_votes(self.vote_file(k), self.disk_rng)
 
     def kill_all(self):
         for k in self.running():
@@ -154,10 +154,10 @@ class Cluster:
             self.model.kill()
             self.model.wait()
 
-    def cut_power(self, k, dice):
+    def cut_power(self, k, rng):
         self.kill(k)
         world.cut_power(k)
-        disk.cut_power(self.folder, dice)
+        disk.cut_power(self.folder, rng)
 
     def replace_machine(self, k):
         self.has_replaced = True

@@ -6,8 +6,8 @@ from workload import Client, Gone
 class Connection(Client):
     """Call it with the words of a request, or use `send` and `receive`. An error raises Gone."""
 
-    def __init__(self, k, port, patience):
-        super().__init__(0, [port], [ADDRESS % k], patience)
+    def __init__(self, k, port, timeout):
+        super().__init__(0, [port], [ADDRESS % k], timeout)
         self.connect()
 
     def pipeline(self, requests):

@@ -50,10 +50,10 @@ def uncorrected(herd):
 
 def not_taken_over(herd, disturbances=()):
     """A GET with the outcome MISS has waited in vain."""
-    vain = [o for o in herd if o.kind == GET and o.outcome == MISS]
-    if not vain or is_upset(disturbances, min(o.begin for o in herd), max(o.end for o in herd)):
+    misses = [o for o in herd if o.kind == GET and o.outcome == MISS]
+    if not misses or is_upset(disturbances, min(o.begin for o in herd), max(o.end for o in herd)):
         return []
-    return [Violation(herd[0].key, "no client took the lease over", [*(o for o in herd if o.kind != GET), vain[0]])]
+    return [Violation(herd[0].key, "no client took the lease over", [*(o for o in herd if o.kind != GET), misses[0]])]
 
 
 def load_time(herd):

@@ -29,10 +29,10 @@ def vanish(w, k, how, seconds):
 @contextlib.contextmanager
 def flapping(w, k):
     """Most gaps are long enough for a feed to fail, and most returns are too short for a new replica."""
-    dice = w.random
-    for _ in range(dice.choice([1, 1, 2, 3])):
-        vanish(w, k, dice.choice(WAYS), dice.uniform(1, dice.choice([1.6, 1.6, 3])))
-        sleep(dice.uniform(0, dice.choice([0.1, 0.6, 0.6, 2])))
+    rng = w.random
+    for _ in range(rng.choice([1, 1, 2, 3])):
+        vanish(w, k, rng.choice(WAYS), rng.uniform(1, rng.choice([1.6, 1.6, 3])))
+        sleep(rng.uniform(0, rng.choice([0.1, 0.6, 0.6, 2])))
     yield
 
 

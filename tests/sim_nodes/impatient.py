@@ -11,7 +11,7 @@ from workload import Workload, tally
 
 KEYS = 20
 PAUSE = 0.1    # seconds at most between two requests of a client
-PATIENCE = 30  # seconds until a client gives up
+TIMEOUT_S = 30  # seconds until a client gives up
 
 
 class Impatient(Workload):
@@ -19,26 +19,26 @@ class Impatient(Workload):
 
     def __init__(self, *scene):
         super().__init__(*scene)
-        dice, self.history = random.Random("impatient %d" % self.seed), []
-        for name, task in [(dice.choice(["text", "meta", "binary", "text several"]), self.look_aside),
-                           (dice.choice(["resp2", "several"]), self.read), ("resp2", self.list_keys),
-                           (dice.choice(["resp2", "several", "joint"]), self.write)]:
-            self.run(self.play, name, task, random.Random(dice.random()))
+        rng, self.history = random.Random("impatient %d" % self.seed), []
+        for name, task in [(rng.choice(["text", "meta", "binary", "text several"]), self.look_aside),
+                           (rng.choice(["resp2", "several"]), self.read), ("resp2", self.list_keys),
+                           (rng.choice(["resp2", "several", "joint"]), self.write)]:
+            self.run(self.play, name, task, random.Random(rng.random()))
 
-    def play(self, name, task, dice):
+    def play(self, name, task, rng):
         keys = ["impatient:%s:%d" % (task.__name__, n) for n in range(KEYS)]
-        while not self.over.wait(dice.uniform(0, PAUSE)):
+        while not self.over.wait(rng.uniform(0, PAUSE)):
             if not self.weather.survivors:
                 continue
-            host = ADDRESS % dice.choice(self.weather.survivors)
-            with machine.connect((host, DIALECTS[name].port), PATIENCE) as socket:
+            host = ADDRESS % rng.choice(self.weather.survivors)
+            with machine.connect((host, DIALECTS[name].port), TIMEOUT_S) as socket:
                 file = socket.makefile("rb")
 
                 def send(kind, some, label=None):
                     return self.exchange(socket, file, name, Operation(label or kind, some[0], None, now(), None, UNKNOWN,
                                                                        "%s at %s" % (name, host)), kind, some)
-                while self.weather.survivors and task(send, keys, dice) != UNKNOWN:
-                    machine.sleep(dice.uniform(0, PAUSE))
+                while self.weather.survivors and task(send, keys, rng) != UNKNOWN:
+                    machine.sleep(rng.uniform(0, PAUSE))
 
     def exchange(self, socket, file, name, o, kind, keys):
         """Returns the outcome of the last request, or UNKNOWN."""
@@ -51,12 +51,12 @@ class Impatient(Workload):
         self.history.append(o._replace(end=now(), outcome=outcome))
         return outcome
 
-    def look_aside(self, send, keys, dice):
-        key = dice.choice(keys)
+    def look_aside(self, send, keys, rng):
+        key = rng.choice(keys)
         return send(SET, [key]) if (outcome := send(GET, [key])) == MISS else outcome
 
-    def read(self, send, keys, dice):
-        return send(GET, dice.sample(keys, dice.choice([1, 1, 8])))
+    def read(self, send, keys, rng):
+        return send(GET, rng.sample(keys, rng.choice([1, 1, 8])))
 
     def write(self, send, keys, _):
         return send(SET, keys, PIPELINE)

@@ -33,16 +33,16 @@ def switch_on(plan):
         plan.options.update({name: lowest for name, (lowest, needy) in OPTIONS.items() if not set(needy) & set(plan.clients)})
 
 
-def key_length(plan, dice, longest=STORE_KEY_MAX):
+def key_length(plan, rng, longest=STORE_KEY_MAX):
     """Returns the length to which a client pads a new key, which is usually 0."""
-    if plan.tight_limits and dice.random() < LONG_KEYS:
-        return dice.choice([length for length in KEY_LENGTHS if length <= longest])
+    if plan.tight_limits and rng.random() < LONG_KEYS:
+        return rng.choice([length for length in KEY_LENGTHS if length <= longest])
     return 0
 
 
-def value_length(plan, dice, usual):
+def value_length(plan, rng, usual):
     """Returns `usual`, or a length near a lower threshold. No value grows, because that would slow down the run."""
     lower = [threshold for threshold in THRESHOLDS.values() if threshold < usual]
-    if plan.tight_limits and lower and dice.random() < 0.5:
-        return dice.choice(lower) + dice.choice([-1, 0, 1, -dice.randint(2, OVERHEAD_MAX)])
+    if plan.tight_limits and lower and rng.random() < 0.5:
+        return rng.choice(lower) + rng.choice([-1, 0, 1, -rng.randint(2, OVERHEAD_MAX)])
     return usual

@@ -6,7 +6,7 @@ from machine import now, sleep
 
 LOOK = 0.25        # seconds between two looks
 ROOM_LOOK = 1      # seconds between two looks for a lack of room
-ROOM_PATIENCE = 3  # seconds for which keys wait for room before the operator helps
+ROOM_WAIT_S = 3  # seconds for which keys wait for room before the operator helps
 
 
 def watch(weather):
@@ -50,6 +50,6 @@ def give_room(nodes):
             count = int(figures.get("handover_no_room", seen[k]))
             if count == seen[k] or figures["granules_moving"] == figures["granules_pulling"] == "0":
                 since.pop(k, None)
-            elif now() - since.setdefault(k, now()) >= ROOM_PATIENCE and (old := nodes.ask(k, "CONFIG", "GET", "maxmemory")):
+            elif now() - since.setdefault(k, now()) >= ROOM_WAIT_S and (old := nodes.ask(k, "CONFIG", "GET", "maxmemory")):
                 nodes.ask(k, "CONFIG", "SET", "maxmemory", int(old[1]) * 2)
             seen[k] = count

@@ -14,21 +14,21 @@ from workload import Gone, Workload
 SENTINEL_PORT = 26379
 SHARE = 0.5   # of the seeds with a cluster
 PAUSE = 0.4   # seconds between two questions to a node
-PATIENCE = 1  # seconds for an answer
+TIMEOUT_S = 1  # seconds for an answer
 MAP_ONE_IN = 3
 
 
 def switch_on(plan, may_add_step):
     """These choices have their own random numbers, so they change nothing else in the plan."""
-    dice = random.Random("sentinels: %d" % plan.seed)
-    if plan.has_journal or dice.random() >= SHARE:
+    rng = random.Random("sentinels: %d" % plan.seed)
+    if plan.has_journal or rng.random() >= SHARE:
         return
     plan.options["sentinel-port"] = SENTINEL_PORT
     plan.clients.append(Sentinels.NAME)
-    if dice.random() < 0.2:
+    if rng.random() < 0.2:
         plan.options["sentinel-master"] = "itself"
-    if may_add_step and plan.has_faults and plan.nodes >= 3 and dice.random() < 0.5:
-        plan.steps.append(plan.step(len(plan.steps) + 1, "start_apart")._replace(length=round(dice.uniform(3, 6), 3)))
+    if may_add_step and plan.has_faults and plan.nodes >= 3 and rng.random() < 0.5:
+        plan.steps.append(plan.step(len(plan.steps) + 1, "start_apart")._replace(length=round(rng.uniform(3, 6), 3)))
 
 
 @steps.step(steps.DRILLS)
@@ -78,7 +78,7 @@ class Sentinels(Workload):
                     self.watch_process(k)
 
     def watch_process(self, k):
-        with contextlib.closing(Connection(k, SENTINEL_PORT, PATIENCE)) as client:
+        with contextlib.closing(Connection(k, SENTINEL_PORT, TIMEOUT_S)) as client:
             life = self.nodes.life_of(k)
             for turn in itertools.count():
                 self.answers.append(self.ask(k, client, life))
@@ -89,7 +89,7 @@ class Sentinels(Workload):
                     return
 
     def last_answer(self, k):
-        with contextlib.closing(Connection(k, SENTINEL_PORT, PATIENCE)) as client:
+        with contextlib.closing(Connection(k, SENTINEL_PORT, TIMEOUT_S)) as client:
             return self.ask(k, client, self.nodes.life_of(k))
 
     def violations(self, upsets):

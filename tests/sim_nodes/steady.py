@@ -14,7 +14,7 @@ sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../sys
 import loop  # noqa: E402
 
 PAUSE = 0.02   # seconds between two pipelines
-PATIENCE = 30  # seconds for a reply
+TIMEOUT_S = 30  # seconds for a reply
 
 
 class Steady(loop.Player):
@@ -30,7 +30,7 @@ class Steady(loop.Player):
         self.thread.start()
 
     def dial(self, kind, k):
-        return machine.connect((ADDRESS % k, MEMCACHE_PORT if kind is loop.Memcached else PORT), PATIENCE)
+        return machine.connect((ADDRESS % k, MEMCACHE_PORT if kind is loop.Memcached else PORT), TIMEOUT_S)
 
     def play(self):
         while not self.over.wait(PAUSE):

@@ -16,14 +16,14 @@ HOUR_TTLS = {"resting", "sessions", "writes", "fates"}  # these clients do not e
 
 def switch_on(plan, may_add_step):
     """These choices have their own random numbers, so they change nothing else in the plan."""
-    dice = random.Random("time: %d" % plan.seed)
+    rng = random.Random("time: %d" % plan.seed)
     if plan.seed < FIRST_SEED:
         return
-    if dice.random() < WRAPS:  # nodes store and send the lower 32 bits of milliseconds
-        plan.uptimes = {k: dice.choice([2**31, 2**32]) / 1000 - dice.uniform(2, 25) for k in plan.threads}
-    if may_add_step and dice.random() < JUMPS:
-        jump = plan.steps[0]._replace(kind=dice.choice(["ten_minutes_pass", "twenty_five_days_pass"]))
-        plan.steps.insert(dice.randint(1, len(plan.steps)), jump)
+    if rng.random() < WRAPS:  # nodes store and send the lower 32 bits of milliseconds
+        plan.uptimes = {k: rng.choice([2**31, 2**32]) / 1000 - rng.uniform(2, 25) for k in plan.threads}
+    if may_add_step and rng.random() < JUMPS:
+        jump = plan.steps[0]._replace(kind=rng.choice(["ten_minutes_pass", "twenty_five_days_pass"]))
+        plan.steps.insert(rng.randint(1, len(plan.steps)), jump)
         plan.steps = [old._replace(number=number) for number, old in enumerate(plan.steps, 1)]
 
 

@@ -13,18 +13,18 @@ from workload import Workload, tally
 
 KEYS = ["value:%d" % n for n in range(12)]
 PAUSE = 0.2     # seconds at most between two pipelines of a client
-PATIENCE = 12   # seconds until a client gives up
+TIMEOUT_S = 12   # seconds until a client gives up
 SIZES = [1, 1, 1, 200, 5000, 5000, 100000]  # a bundle takes values of up to 4 KB
 HOT_READS = 30  # in each pipeline of the client that reads a hot key
 
 
 class Connection:
-    def __init__(self, workload, name, dice):
+    def __init__(self, workload, name, rng):
         self.dialects = [DIALECTS[one] for one in (MIXED if name == "mixed" else [name])]
         self.dialect = self.dialects[0]
         self.number = next(workload.numbers) if self.dialect.keeps_order else 0
-        host = dice.choice(workload.hosts)
-        self.who, self.socket = "%s at %s" % (name, host), machine.connect((host, self.dialect.port), PATIENCE)
+        host = rng.choice(workload.hosts)
+        self.who, self.socket = "%s at %s" % (name, host), machine.connect((host, self.dialect.port), TIMEOUT_S)
         self.file = self.socket.makefile("rb")
         for request in self.dialect.greeting:
             self.socket.sendall(request)
@@ -38,37 +38,37 @@ class Values(Workload):
 
     def __init__(self, *scene):
         super().__init__(*scene)
-        dice = random.Random("values %d" % self.seed)
+        rng = random.Random("values %d" % self.seed)
         self.history, self.numbers, self.failed = [], itertools.count(1), []
-        self.sizes = dice.sample(SIZES, 3)
-        for name in dice.choices(list(DIALECTS), k=3) + [dice.choice(["mixed", "mixed", "resp2"])]:
-            self.run(self.play, name, random.Random(dice.random()), self.mixed, PAUSE)
-        if dice.random() < 0.5:
-            self.run(self.play, dice.choice(["resp2", "text", "binary"]), random.Random(dice.random()), self.hot, PAUSE / 2)
-        if dice.random() < 0.4:
+        self.sizes = rng.sample(SIZES, 3)
+        for name in rng.choices(list(DIALECTS), k=3) + [rng.choice(["mixed", "mixed", "resp2"])]:
+            self.run(self.play, name, random.Random(rng.random()), self.mixed, PAUSE)
+        if rng.random() < 0.5:
+            self.run(self.play, rng.choice(["resp2", "text", "binary"]), random.Random(rng.random()), self.hot, PAUSE / 2)
+        if rng.random() < 0.4:
             self.run(self.invalidate, self.client())
 
-    def mixed(self, dice):
-        keys = dice.sample(KEYS, dice.choice([1, 2, 6]))
-        return [(dice.choices([GET, SET, DEL], [10, 8, 1])[0], dice.choice(keys)) for _ in range(dice.choice([1, 2, 8]))]
+    def mixed(self, rng):
+        keys = rng.sample(KEYS, rng.choice([1, 2, 6]))
+        return [(rng.choices([GET, SET, DEL], [10, 8, 1])[0], rng.choice(keys)) for _ in range(rng.choice([1, 2, 8]))]
 
     def hot(self, _):
         return [(GET, KEYS[0])] * HOT_READS
 
-    def play(self, name, dice, pipeline, pause):
+    def play(self, name, rng, pipeline, pause):
         connection = None
-        while not self.over.wait(dice.uniform(0, pause)):
+        while not self.over.wait(rng.uniform(0, pause)):
             try:
-                connection = connection or Connection(self, name, dice)
-                self.exchange(connection, pipeline(dice), dice)
+                connection = connection or Connection(self, name, rng)
+                self.exchange(connection, pipeline(rng), rng)
             except OSError:
                 connection = None
 
-    def exchange(self, connection, pipeline, dice):
-        operations, requests, dialects = [], [], dice.choices(connection.dialects, k=len(pipeline))
+    def exchange(self, connection, pipeline, rng):
+        operations, requests, dialects = [], [], rng.choices(connection.dialects, k=len(pipeline))
         for (kind, key), dialect in zip(pipeline, dialects):
             number = next(self.numbers) if kind == SET else None
-            size = limits.value_length(self.weather.plan, dice, dice.choice(self.sizes)) if key != KEYS[0] else 1
+            size = limits.value_length(self.weather.plan, rng, rng.choice(self.sizes)) if key != KEYS[0] else 1
             requests.append(dialect.request(kind, key, (b"%d:" % (number or 0)).ljust(size, b"x")))
             operations.append(Operation(kind, key, number, now(), None, UNKNOWN, connection.who, connection.number))
         try:

@@ -21,7 +21,7 @@ PAUSE = 0.2   # seconds at most between two cases of a client
 ROUNDS = 2    # how often each case is sent at most
 PAD_LENGTH = 2500
 # Replies of a request that has done nothing: a pop has timed out, or a token has become invalid while its key moved.
-IN_VAIN = (None, b"EXISTS", b"NOT_STORED", b"NOT_FOUND")
+NO_EFFECT = (None, b"EXISTS", b"NOT_STORED", b"NOT_FOUND")
 # Returns all that clients can see of a key, without what depends on the node or its clock.
 SHOW = """local key, call = KEYS[1], redis.call
 local function sorted(list) table.sort(list) return list end
@@ -97,7 +97,7 @@ class Trial:
         for request in self.case.split(";"):
             words = [one for word in self.words(request) for one in (part if word == "$" else [word])]
             reply = ask_memcached(call.host, words) if words[0].islower() else self.ask(call, WRITE, [words])[0]
-            if reply in IN_VAIN or words[0] == "SETLEASE" and reply != b"OK":
+            if reply in NO_EFFECT or words[0] == "SETLEASE" and reply != b"OK":
                 raise Failed(reply)
             part = PARTS[words[0]](reply) if words[0] in PARTS else []
         return reply

@@ -23,7 +23,7 @@ from lib.waiting import until  # noqa: E402
 
 MB = 1 << 20
 WAIT_S = int(os.environ.get("WAIT_S", 300))
-PEAK_MOST = 1.1
+PEAK_MAX = 1.1
 CACHE_PART = 0.3  # of maxmemory. During a move, a node has the key and a replica of it
 PAGE_BYTES = 4000
 nodes = []
@@ -332,7 +332,7 @@ class Trial:
         after = self.cached(node.ask)
         print(f"{name:12} peak {peak:.2f} of maxmemory, {after} of {before} pages, {len(waits)} changes, "
               f"longest {max(waits, default=0) * 1000:.0f} ms, {len(errors)} errors", *errors[:1], flush=True)
-        if peak > PEAK_MOST or (after < before and self.subject.cache_part < 1) or (errors and not may_fail):
+        if peak > PEAK_MAX or (after < before and self.subject.cache_part < 1) or (errors and not may_fail):
             self.failures.append(name)
 
 

@@ -41,7 +41,7 @@ size()
     info aof_current_size
 }
 
-spoil() # POSITION
+corrupt() # POSITION
 {
     printf 'spoilt' | dd of="$FILE" bs=1 seek="$1" conv=notrunc status=none
 }
@@ -136,7 +136,7 @@ assert replies[-1] == "+OK\n", replies' "$PORT" "$PID" "$requests"
     [[ $status = 1 && $output == *"a running node uses it" ]]
     stop_node
     whole=$(stat -c %s "$FILE")
-    spoil $((before + 34))
+    corrupt $((before + 34))
     does_not_start "damaged at byte $before of $whole\": 'corral journal cut" --save-file items
     not corral journal check "$FILE"
     corral journal cut "$FILE"
@@ -145,7 +145,7 @@ assert replies[-1] == "+OK\n", replies' "$PORT" "$PID" "$requests"
     is $'1\n1' cli MGET kept:a page
 
     crash
-    spoil 50
+    corrupt 50
     does_not_start "restore a backup"
     not corral journal cut "$FILE"
     echo "a file of another program, which is long enough for a head" >"$FILE"

@@ -12,7 +12,7 @@ sim() { "$CORRAL_BIN/corral-sim" --quiet "$@"; }
 # zipf READS KEYS: prints the numbers of keys whose popularity follows Zipf's law.
 zipf() { awk -v reads="$1" -v keys="$2" 'BEGIN { srand(1); while (reads--) print int(exp(rand() * log(keys))) }'; }
 
-# within MOST A B: checks that two numbers differ by at most MOST.
+# within LIMIT A B: checks that two numbers differ by at most LIMIT.
 within() { awk -v most="$1" -v a="$2" -v b="$3" 'BEGIN { print a, b; exit !(a != "" && b != "" && a - b <= most && b - a <= most) }'; }
 
 @test "costs give the same result in milliseconds and in seconds" {

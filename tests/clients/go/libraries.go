@@ -15,7 +15,7 @@ import (
 	goredis "gopkg.in/redis.v5"
 )
 
-const patience = time.Minute
+const replyTimeout = time.Minute
 
 var (
 	part   string
@@ -80,7 +80,7 @@ func goRedisAt(c goredis.Cmdable) {
 
 func gomemcache() {
 	c := memcache.New(address("MEMCACHE_PORT"))
-	c.Timeout = patience
+	c.Timeout = replyTimeout
 	_, err := c.Get("nowhere")
 	same("get of a missing key", err, memcache.ErrCacheMiss)
 	same("add", c.Add(&memcache.Item{Key: "item", Value: large, Flags: 1 << 31, Expiration: 100}), nil)
@@ -121,14 +121,14 @@ var parts = map[string]func(){
 	"redigo-cluster":  redigoCluster,
 	"gomemcache":      gomemcache,
 	"go-redis": func() {
-		goRedisAt(goredis.NewClient(&goredis.Options{Addr: address("REDIS_PORT"), ReadTimeout: patience}))
+		goRedisAt(goredis.NewClient(&goredis.Options{Addr: address("REDIS_PORT"), ReadTimeout: replyTimeout}))
 	},
 	"go-redis-sentinel": func() {
 		goRedisAt(goredis.NewFailoverClient(&goredis.FailoverOptions{
-			MasterName: "mymaster", SentinelAddrs: []string{address("SENTINEL_PORT")}, ReadTimeout: patience}))
+			MasterName: "mymaster", SentinelAddrs: []string{address("SENTINEL_PORT")}, ReadTimeout: replyTimeout}))
 	},
 	"go-redis-cluster": func() {
-		goRedisAt(goredis.NewClusterClient(&goredis.ClusterOptions{Addrs: []string{address("CLUSTER_PORT")}, ReadTimeout: patience}))
+		goRedisAt(goredis.NewClusterClient(&goredis.ClusterOptions{Addrs: []string{address("CLUSTER_PORT")}, ReadTimeout: replyTimeout}))
 	},
 }
 

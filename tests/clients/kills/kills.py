@@ -26,7 +26,7 @@ from typing import TextIO
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.join(HERE, "../../..")
-PATIENCE = 40  # seconds for a library to go on after a kill, or to do one more job at the end
+TIMEOUT_S = 40  # seconds for a library to go on after a kill, or to do one more job at the end
 RETURNS = 1    # seconds after which Celery returns a job that a worker has not acknowledged
 QUEUES = "now", "later"
 # The database of each library, and the lists that hold the jobs of a queue. An active job of BullMQ returns by itself.
@@ -70,7 +70,7 @@ class Server:
 
     def ask(self, request: str) -> str:
         try:
-            with socket.create_connection(("127.0.0.1", self.port), PATIENCE) as connection:
+            with socket.create_connection(("127.0.0.1", self.port), TIMEOUT_S) as connection:
                 connection.sendall(request.encode() + b"\r\n")
                 return connection.recv(1 << 16).decode()
         except OSError:
@@ -132,7 +132,7 @@ class Library:
         """A Celery worker can hang after a kill: if redis-py silently replaces the connection for BRPOP, kombu
         stops polling. Such a worker is started again, as a supervisor would do it."""
         for _ in range(2):
-            if self.news.wait_for(lambda: all(map(int.__gt__, self.progress(), before)), PATIENCE):
+            if self.news.wait_for(lambda: all(map(int.__gt__, self.progress(), before)), TIMEOUT_S):
                 return
             print("%s does not go on. The exit code of its worker is %s, and the server's clients are:\n%s\n%s"
                   % (self.name, self.worker.poll(), server.ask("CLIENT LIST"), end_of(self.log)), flush=True)
@@ -152,7 +152,7 @@ class Library:
 
     def await_last_job(self, server: Server) -> None:
         """A worker that hangs never becomes idle. So this also ends if no job has been done for long."""
-        deadline = time.monotonic() + PATIENCE
+        deadline = time.monotonic() + TIMEOUT_S
         while time.monotonic() < deadline:
             if self.is_idle(server):
                 return
@@ -160,7 +160,7 @@ class Library:
                 if not any(map(self.missing, QUEUES)):
                     return
                 if self.news.wait(0.1):
-                    deadline = time.monotonic() + PATIENCE
+                    deadline = time.monotonic() + TIMEOUT_S
         if jobs := server.count_jobs(self.name):
             sys.exit("The server still has %d jobs, but %s does not take them. The server's clients are:\n%s\n%s"
                      % (jobs, self.name, server.ask("CLIENT LIST"), end_of(self.log)))

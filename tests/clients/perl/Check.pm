@@ -33,8 +33,8 @@ sub same {
 }
 
 sub dies {
-    my ($what, $deed, $why) = @_;
-    same($what, eval { $deed->(); 1 } ? 'no error' : $@ =~ $why ? 'the error' : $@, 'the error');
+    my ($what, $action, $why) = @_;
+    same($what, eval { $action->(); 1 } ? 'no error' : $@ =~ $why ? 'the error' : $@, 'the error');
     return;
 }
 

@@ -14,8 +14,8 @@
 enum {
     FIRST_FREE_PORT = 32768,
     FREE_PORTS = 28000,
-    DATAGRAMS_MOST = 1024, /* that wait in one socket */
-    PACKET_MOST = 64 * 1024,
+    DATAGRAMS_MAX = 1024, /* that wait in one socket */
+    PACKET_MAX = 64 * 1024,
     NS_PER_BYTE = 1,
 };
 #define FIRST_PAUSE     (200 * MS)
@@ -130,7 +130,7 @@ static void land(struct net_packet *p)
     bool arrives = passes(p->from, p->to);
     struct file *s = arrives ? bound_to(FILE_DATAGRAM, p->to) : NULL;
 
-    if (s != NULL && s->in.len < DATAGRAMS_MOST) {
+    if (s != NULL && s->in.len < DATAGRAMS_MAX) {
         packets_add(p->kind == PACKET_DATAGRAM ? &s->in : &s->errors, p);
         file_changed(s);
         return;
@@ -320,7 +320,7 @@ ssize_t net_send(struct file *s, const void *data, size_t len)
     uses_tls |= len >= 3 && memcmp(data, "\x16\x03", 2) == 0; /* the record of a handshake */
     for (len = len < room ? len : room; sent < len;) {
         /* now and then, even a short request arrives in two pieces */
-        size_t most = world_random(64) == 0 ? 1 + (size_t)world_random((int64_t)len) : PACKET_MOST;
+        size_t most = world_random(64) == 0 ? 1 + (size_t)world_random((int64_t)len) : PACKET_MAX;
         size_t size = len - sent < most ? len - sent : most;
 
         queue(s, packet_new(PACKET_DATA, (const uint8_t *)data + sent, size));

@@ -1,4 +1,4 @@
-"""With a volatile- policy, a key without a TTL is kept. A write must not begin it anew while its previous node is silent."""
+"""With a volatile- policy, a key without a TTL is kept. A write must not recreate it while its previous node is silent."""
 from machine import sleep
 from workload import Refused
 

@@ -11,8 +11,8 @@ READS = LONG_LOOP + "for i = 0, 1399 do redis.call('GET', 'page:' .. math.random
 
 
 def page(key):
-    dice = random.Random(key)
-    return "".join('<li class="product"><a href="/shop/%d">in stock</a></li>' % dice.randrange(9) for _ in range(60))
+    rng = random.Random(key)
+    return "".join('<li class="product"><a href="/shop/%d">in stock</a></li>' % rng.randrange(9) for _ in range(60))
 
 
 def figure(client, name):

@@ -35,7 +35,7 @@ def play(s):
     copies.until_copied(s)
     for n in range(EACH):
         prolong(client, s.memcached_client(1), n)
-    # An expiry after more than 49 days changes the layout of the item, so the keys far:* are copied anew.
+    # An expiry after more than 49 days changes the layout of the item, so the keys far:* are copied again.
     s.until(lambda: s.total("cluster_standby_prolonged") >= (len(WAYS) - 1) * EACH, look=0.1)
     s.until(lambda: s.total("cluster_standby_kept") >= (len(WAYS) + 1) * EACH, look=0.1)
     assert s.total("cluster_standby_struck_out") == 0

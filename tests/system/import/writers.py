@@ -30,7 +30,7 @@ from lib.resp import ReplyError  # noqa: E402
 HOST = "127.0.0.1"
 TAGS = ["red", "green", "blue"]
 KEYS_EACH = 4
-PATIENCE_S = 120
+TIMEOUT_S = 120
 
 
 class Server:
@@ -208,7 +208,7 @@ def play(options, source, node, story, seed):
         process = subprocess.Popen([options.corral, "-p", options.node, "import", f"{HOST}:{options.source[0]}",
                                     "--follow"], stdout=log, stderr=log)
         try:
-            deadline = time.monotonic() + PATIENCE_S
+            deadline = time.monotonic() + TIMEOUT_S
             while "until Ctrl-C" not in said():
                 if process.poll() is not None or time.monotonic() > deadline:
                     return ["the import never said that clients can move"], said()
@@ -223,7 +223,7 @@ def play(options, source, node, story, seed):
                     time.sleep(0.002)
             time.sleep(max(0, writers.brief_until + 0.05 - time.monotonic()))  # what is brief expires at the source
             process.send_signal(signal.SIGINT)
-            code = process.wait(PATIENCE_S)
+            code = process.wait(TIMEOUT_S)
         finally:
             process.kill()
         output = said()

@@ -34,8 +34,8 @@ class Player:
     """Each method with `_of_` in its name returns the choices for one type of key."""
 
     def __init__(self, number):
-        self.dice, self.ask = random.Random(seed * CLIENTS + number), Client(port, raises=False)
-        self.n, self.one = self.dice.randrange, lambda *all: self.dice.choice(all)
+        self.rng, self.ask = random.Random(seed * CLIENTS + number), Client(port, raises=False)
+        self.n, self.one = self.rng.randrange, lambda *all: self.rng.choice(all)
         self.memcache = MemcachedClient(memcache_port)
         self.ask("SELECT", 1 if number == 0 else 0)
         self.kinds = [getattr(self, name) for name in dir(self) if "_of_" in name and name[0] != "_"]
@@ -82,7 +82,7 @@ class Player:
                 *self.rarely(["SPOP", k, 300], ["SUNIONSTORE", k, self.key("s"), self.key("s")])]
 
     def changes_of_sorted_set(self):
-        k, m, real = self.key("z"), self.member, self.dice.random
+        k, m, real = self.key("z"), self.member, self.rng.random
         return [["ZADD", k, *self.one([], ["GT"], ["NX"]), *self.some(lambda: [self.one(self.n(99), real() * 99), m()])],
                 ["ZINCRBY", k, 0.7, m()], ["ZREM", k, m()], [self.one("ZPOPMIN", "ZPOPMAX"), k, 2],
                 ["ZREMRANGEBYRANK", k, 5, 5 + self.n(5)], ["ZREMRANGEBYSCORE", k, 10, 10 + real()],
@@ -101,7 +101,7 @@ class Player:
         k, n, refs = self.key("x"), self.n, self.one("KEEPREF", "DELREF", "ACKED")
         g, who = "g%d" % n(2), "c%d" % n(3)
         found = self.ask(*self.one(["XPENDING", k, g, "-", "+", 9], ["XRANGE", k, "-", "+", "COUNT", 9]))
-        an_id = self.dice.random()
+        an_id = self.rng.random()
         an_id = found[int(an_id * len(found))][0] if isinstance(found, list) and found else "1-1"
         read = ["XREADGROUP", "GROUP", g, who, "COUNT", 3, *self.one([], [], ["NOACK"], ["CLAIM", 0]), "STREAMS", k]
         return [read + [">"], read + [">"], read + [0], ["XDEL", k, an_id], ["XACK", k, g, an_id],
@@ -149,7 +149,7 @@ class Player:
         self.memcache.exchange(line.encode() + b"\r\nmn\r\n", b"MN\r\n")
 
     def change(self):
-        return self.dice.choice(self.dice.choice(self.kinds)())
+        return self.rng.choice(self.rng.choice(self.kinds)())
 
     def requests(self):
         luck = self.n(300)

@@ -18,10 +18,10 @@ ROW = b'{"article": %d, "quantity": 1, "currency": "EUR", "state": "in stock", "
 
 
 def value(number, version):
-    dice = random.Random("%d %s" % (number, version))
+    rng = random.Random("%d %s" % (number, version))
     if "random" in prefix:
-        return dice.randbytes(1000)
-    return b'{"csrf": "%032x", "cart": [%s]}' % (dice.getrandbits(128), b"".join(ROW % dice.getrandbits(16) for _ in range(8)))
+        return rng.randbytes(1000)
+    return b'{"csrf": "%032x", "cart": [%s]}' % (rng.getrandbits(128), b"".join(ROW % rng.getrandbits(16) for _ in range(8)))
 
 
 right = 0

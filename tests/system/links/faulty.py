@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""faulty.py PORT:TARGET... - forwards unencrypted links between nodes, and spoils the frames that ask for it.
+"""faulty.py PORT:TARGET... - forwards unencrypted links between nodes, and corrupts the frames that ask for it.
 
 A frame asks by a word in one of its values. Each word works once:
 
@@ -27,7 +27,7 @@ class Link:
     def __init__(self):
         self.breaks = False
 
-    def spoil(self, frame):
+    def corrupt(self, frame):
         self.breaks |= asks_for(b"cut", frame)
         if asks_for(b"late", frame):
             (deadline,) = struct.unpack_from("<I", frame, TIME_AT)
@@ -40,7 +40,7 @@ class Link:
             rest += data
             frames = bytearray()
             while len(rest) >= LENGTH_BYTES and len(rest) >= (size := LENGTH_BYTES + struct.unpack_from("<I", rest)[0]):
-                frames += self.spoil(rest[:size])
+                frames += self.corrupt(rest[:size])
                 del rest[:size]
             to.write(frames)
 

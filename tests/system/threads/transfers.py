@@ -15,12 +15,12 @@ THREADS, ROUNDS, PIPELINE, TOTAL = 3, 8, 60, 1000
 BANKS = [[f"{kind}:{{{tag}}}:{account}" for account in "ab"] for kind in ("page", "kept", "plain") for tag in "xyz"]
 TRANSFER = "local a = redis.call('DECRBY', KEYS[1], 5) return {a, redis.call('INCRBY', %s, 5)}"
 SLOW_TRANSFER = TRANSFER.replace("return", "string.rep('x', 8e6) return") % "KEYS[2]"
-dice = random.Random(1)
+rng = random.Random(1)
 
 
 def operation(joins):
     """Returns requests whose last reply has both accounts."""
-    a, b = dice.sample(dice.choice(BANKS), 2)
+    a, b = rng.sample(rng.choice(BANKS), 2)
     kinds = [(8, [["EVAL", TRANSFER % "KEYS[2]", 2, a, b]]),
              (1, [["EVAL", "for i = 1, 9 do end " + TRANSFER % "KEYS[2]", 2, a, b]]),
              (1, [["EVAL", TRANSFER % "ARGV[1]", 1, a, b]]),
@@ -29,10 +29,10 @@ def operation(joins):
              (8, [["MGET", a, b]])]
     if joins:  # while the accounts move, MGET may find them at two nodes
         kinds = [kind for kind in kinds if kind[1][0][0] != "MGET"]
-        kinds.append((0.2, [["EVAL", TRANSFER % "KEYS[2]", 3, a, b, dice.choice(BANKS)[0]]]))
+        kinds.append((0.2, [["EVAL", TRANSFER % "KEYS[2]", 3, a, b, rng.choice(BANKS)[0]]]))
     elif a.startswith("kept"):  # only for such keys is MSET atomic
         kinds.append((4, [["MSET", a, 1, b, TOTAL - 1], ["MGET", a, b]]))
-    return dice.choices([requests for _, requests in kinds], [weight for weight, _ in kinds])[0]
+    return rng.choices([requests for _, requests in kinds], [weight for weight, _ in kinds])[0]
 
 
 def play(clients, joins):

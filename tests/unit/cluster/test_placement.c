@@ -12,7 +12,7 @@
 
 #include "cluster/placement.h"
 
-enum { MOST = 512 };
+enum { NODES_MAX = 512 };
 
 static uint64_t rng;
 
@@ -102,11 +102,11 @@ static uint64_t sum_of(const uint16_t *owners, unsigned granules)
 
 static void check_sums(size_t count, unsigned granules, unsigned headroom, unsigned long long owners)
 {
-    static struct placement_node nodes[MOST];
+    static struct placement_node nodes[NODES_MAX];
     static uint16_t first[GRANULES_MAX];
     struct placement_rules rules = {granules, headroom};
 
-    assert_true(count <= MOST);
+    assert_true(count <= NODES_MAX);
     memset(nodes, 0, sizeof nodes);
     count_nodes(nodes, count);
     assert_true(placement_owners(nodes, count, rules, first));

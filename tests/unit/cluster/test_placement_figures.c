@@ -14,9 +14,9 @@
 
 #include "cluster/placement.h"
 
-enum { MOST = 1001 };
+enum { NODES_MAX = 1001 };
 
-static struct placement_node nodes[MOST];
+static struct placement_node nodes[NODES_MAX];
 static uint16_t before[GRANULES_MAX], after[GRANULES_MAX];
 
 static uint64_t rng;
@@ -59,7 +59,7 @@ static double weight_of(size_t count)
 /* Returns the highest share of a node, relative to the share that its weight asks for. */
 static double imbalance(size_t count, unsigned granules, const uint16_t *owners)
 {
-    static unsigned has[MOST];
+    static unsigned has[NODES_MAX];
     double all = weight_of(count), most = 0;
 
     memset(has, 0, sizeof has);

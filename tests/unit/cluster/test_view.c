@@ -14,8 +14,6 @@
 #include "cluster/members/message.h"
 #include "cluster/view.h"
 
-enum { MOST = 110 };
-
 static uint64_t rng;
 
 static uint64_t roll(void)

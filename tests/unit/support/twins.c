@@ -197,7 +197,7 @@ void compare_batches(unsigned round, unsigned batches, unsigned size, void (*mak
     }
 }
 
-void begin_anew(bool resp3)
+void reset_servers(bool resp3)
 {
     batch.len = 0; /* a failed test may have left some */
     text("HELLO");

@@ -52,7 +52,7 @@ void send_request(void);
 
 extern unsigned speaker; /* which of two clients sends the requests: 0 or 1 */
 /* Sets the protocol, and deletes all keys. Then there is one key, "string", with the value "x". */
-void begin_anew(bool resp3);
+void reset_servers(bool resp3);
 /* Sends the collected requests to both servers, compares the replies, and forgets the requests. */
 void compare(unsigned round);
 /* Does so with `batches` times `size` requests, each of which make_request() sends. */

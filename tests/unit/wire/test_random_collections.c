@@ -184,7 +184,7 @@ static void hashes_are_the_same(void **state)
         times = round % 4 >= 2;
         names = sizes[round % 5].names;
         length = sizes[round % 5].length;
-        begin_anew(round % 2 == 1);
+        reset_servers(round % 2 == 1);
         compare_batches(round, BATCHES * (names > 100 ? 4 : 1), BATCH, make_request);
     }
 }
@@ -326,7 +326,7 @@ static void sets_are_the_same(void **state)
     for (unsigned round = 0; round < rounds(ROUNDS); round++) {
         rng = UINT64_C(2862933555777941757) + round * UINT64_C(1000003);
         names = sizes[round % 4];
-        begin_anew(round % 2 == 1);
+        reset_servers(round % 2 == 1);
         compare_batches(round, BATCHES * (names > 100 ? 3 : 1), BATCH, ask_set);
     }
 }

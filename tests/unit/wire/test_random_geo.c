@@ -217,7 +217,7 @@ static void places_are_the_same(void **state)
     for (unsigned round = 0; round < rounds(ROUNDS); round++) {
         rng = UINT64_C(1442695040888963407) + round * UINT64_C(1000003);
         spread = sizes[round % 4];
-        begin_anew(round / 4 % 2 == 1);
+        reset_servers(round / 4 % 2 == 1);
         compare_batches(round, BATCHES, BATCH, make_request);
     }
 }

@@ -96,7 +96,7 @@ static void estimates_and_bytes_are_the_same(void **state)
     for (unsigned round = 0; round < rounds(ROUNDS); round++) {
         rng = UINT64_C(1442695040888963407) + round * UINT64_C(1000003);
         many = (uint32_t[]){2, 30, 300}[round % 3];
-        begin_anew(round % 2 == 1);
+        reset_servers(round % 2 == 1);
         text("SET");
         text("string");
         text("some text that is no such value");

@@ -832,7 +832,7 @@ static void advance_clock(void)
     let_time_pass();
 }
 
-static void begin_anew(void)
+static void reset_key(void)
 {
     ask_resp("DEL k");
     forget();
@@ -842,7 +842,7 @@ static void begin_anew(void)
 
 /* ---- the test ---- */
 
-static void (*const deeds[])(void) = {
+static void (*const actions[])(void) = {
     do_get,       do_set,       do_del,       do_invalidate, do_getlease, do_getlease,    do_setlease,
     do_setlease,  do_incr,      do_text_get,  do_text_set,   do_text_add, do_text_delete, do_text_incr,
     do_lease_get, do_lease_get, do_lease_set, do_lease_set,  do_mg,       do_mg,          do_mg,
@@ -860,7 +860,7 @@ static void take_step(void)
 {
     advance_clock();
     broken = NULL;
-    deeds[roll(sizeof deeds / sizeof *deeds)]();
+    actions[roll(sizeof actions / sizeof *actions)]();
     snprintf(story[step % STORY], REPLY, "%lld: %.200s -> %.200s", (long long)now, asked, got);
     if (broken != NULL || strcmp(expected, got) != 0) {
         tell_story();
@@ -879,7 +879,7 @@ static void test_one_key(void **state)
     rng = seed;
     steps = how_many != NULL ? (unsigned)strtoul(how_many, NULL, 10) : STEPS;
     grants = fills = late_fills = stale_reads = 0;
-    begin_anew();
+    reset_key();
     for (step = 0; step < steps; step++)
         take_step();
     print_message("%u steps: %u grants, %u fills, %u late ones, %u stale values\n", steps, grants, fills,

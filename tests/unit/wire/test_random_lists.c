@@ -207,7 +207,7 @@ static void lists_are_the_same(void **state)
         rng = UINT64_C(1442695040888963407) + round * UINT64_C(1000003);
         length = sizes[round % 5].length;
         values = sizes[round % 5].values;
-        begin_anew(round % 2 == 1);
+        reset_servers(round % 2 == 1);
         compare_batches(round, BATCHES * (length > 100 ? 3 : 1), BATCH, make_request);
     }
 }

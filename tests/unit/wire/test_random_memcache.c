@@ -278,8 +278,8 @@ static void meta_other(void)
 
 static void test_text(void **state)
 {
-    static void (*const deeds[])(void) = {text_store, text_store, text_read, text_change,
-                                          meta_get,   meta_get,   meta_set,  meta_other};
+    static void (*const actions[])(void) = {text_store, text_store, text_read, text_change,
+                                            meta_get,   meta_get,   meta_set,  meta_other};
     const char *how_many = getenv("CORRAL_STEPS");
     unsigned steps = how_many != NULL ? (unsigned)strtoul(how_many, NULL, 10) : STEPS;
 
@@ -288,7 +288,7 @@ static void test_text(void **state)
         skip();
     for (step = 0; step < steps; step++) {
         begin();
-        deeds[roll(sizeof deeds / sizeof *deeds)]();
+        actions[roll(sizeof actions / sizeof *actions)]();
         add("mn\r\n");
         ask_one(&corral, "MN\r\n");
         ask_one(&memcached, "MN\r\n");
@@ -338,7 +338,7 @@ static void add_packet(uint8_t opcode, const uint8_t *extras, uint8_t extras_len
     add_bytes(value, value_len);
 }
 
-static void binary_deed(void)
+static void binary_action(void)
 {
     static const uint8_t opcodes[] = {OP_GET,    OP_GETQ,    OP_GETK,    OP_GETKQ,  OP_SET,
                                       OP_SETQ,   OP_ADD,     OP_REPLACE, OP_DELETE, OP_DELETEQ,
@@ -398,7 +398,7 @@ static void test_binary(void **state)
         uint8_t end[HEADER] = {0x81, OP_NOOP};
 
         begin();
-        binary_deed();
+        binary_action();
         put32(end + 12, step);
         add_packet(OP_NOOP, end, 0, "", "");
         for (unsigned i = 0; i < 2; i++) {

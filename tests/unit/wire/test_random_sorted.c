@@ -378,7 +378,7 @@ static void sorted_sets_are_the_same(void **state)
         rng = UINT64_C(1442695040888963407) + round * UINT64_C(1000003);
         names = sizes[round % 6].names;
         scores = sizes[round % 6].scores;
-        begin_anew(round % 2 == 1);
+        reset_servers(round % 2 == 1);
         compare_batches(round, BATCHES * (names > 100 ? 4 : 1), BATCH, make_request);
     }
 }

@@ -546,7 +546,7 @@ static void replies_are_the_same(void **state)
     skip_alone();
     for (unsigned round = 0; round < rounds(ROUNDS); round++) {
         rng = UINT64_C(88172645463325252) + round * UINT64_C(1000003);
-        begin_anew(round % 2 == 1);
+        reset_servers(round % 2 == 1);
         compare_batches(round, BATCHES, BATCH, make_request);
         compare_all(round);
     }
@@ -569,7 +569,7 @@ static void keys_are_the_same(void **state)
     for (unsigned round = 0; round < rounds(ROUNDS); round++) {
         rng = UINT64_C(1181783497276652981) + round * UINT64_C(1000003);
         for (speaker = 0; speaker < 2; speaker++) {
-            begin_anew(round % 2 == 1);
+            reset_servers(round % 2 == 1);
         }
         for (unsigned i = 0; i < 4 * BATCHES; i++) {
             speaker = i % 2;

@@ -204,7 +204,7 @@ static void nodes_find_each_other_and_notice_a_death(void **state)
 }
 
 /* Takes the place of the function in the C library, so that a test can decide which names exist. */
-static atomic_int lookups_in_vain, lookups_by_old_servers;
+static atomic_int lookups_to_fail, lookups_by_old_servers;
 
 int getaddrinfo(const char *host, const char *port, const struct addrinfo *hints, struct addrinfo **found)
 {
@@ -219,7 +219,7 @@ int getaddrinfo(const char *host, const char *port, const struct addrinfo *hints
      */
     atomic_fetch_add(&lookups_by_old_servers, _res.nsaddr_list[0].sin_port == htons(1));
     _res.nsaddr_list[0].sin_port = htons(1);
-    return atomic_fetch_sub(&lookups_in_vain, 1) > 0 ? EAI_NONAME : real("127.0.0.1", port, hints, found);
+    return atomic_fetch_sub(&lookups_to_fail, 1) > 0 ? EAI_NONAME : real("127.0.0.1", port, hints, found);
 }
 
 static void a_name_that_gets_its_address_later_is_found_soon(void **state)
@@ -231,7 +231,7 @@ static void a_name_that_gets_its_address_later_is_found_soon(void **state)
     start(0, 1);
     start(1, 1);
     snprintf(later, sizeof later, "started-later:%u", real_transport_address(nodes[0].rt).port);
-    atomic_store(&lookups_in_vain, 2);
+    atomic_store(&lookups_to_fail, 2);
     assert_true(real_transport_seeds(nodes[1].rt, names, 2, 3600 * MS, on_seeds, &nodes[1]));
     assert_true(until_all_see(2, 60000 * MS) >= 0);
     assert_int_equal(atomic_load(&lookups_by_old_servers), 0);

@@ -206,7 +206,7 @@ static void disk_has(rlim_t bytes)
 
 /* When a line does not fit, any part of it may have been written: nothing, some bytes, or everything except
  * the end. */
-static void after_a_full_disk_a_line_begins_anew_and_says_how_many_are_lost(void **state)
+static void after_a_full_disk_a_new_line_says_how_many_are_lost(void **state)
 {
     static const size_t room[] = {0, 1, 20, 45};
 
@@ -258,7 +258,7 @@ int main(void)
         TEST(a_rotated_file_is_left_behind),
         TEST(logging_keeps_errno),
         TEST(threads_do_not_mix_their_lines),
-        TEST(after_a_full_disk_a_line_begins_anew_and_says_how_many_are_lost),
+        TEST(after_a_full_disk_a_new_line_says_how_many_are_lost),
         TEST(lines_that_others_cause_are_ten_a_second),
     };
 

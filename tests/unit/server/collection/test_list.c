@@ -10,7 +10,7 @@
 #include "server/collection/chain.h"
 #include "server/collection/packed.h"
 
-enum { MOST = 4000, ROOM = 8 << 20, TEXT_MAX = 9000 };
+enum { ELEMENTS_MAX = 4000, ROOM = 8 << 20, TEXT_MAX = 9000 };
 
 static uint64_t rng;
 static uint32_t roll(uint32_t n)
@@ -23,7 +23,7 @@ static uint32_t roll(uint32_t n)
 
 /* ---- the model ---- */
 
-static struct slice texts[MOST + 1];
+static struct slice texts[ELEMENTS_MAX + 1];
 static uint32_t count;
 
 static struct slice any_text(void)
@@ -185,7 +185,7 @@ static void random_changes_agree_with_an_array(void **state)
 
     (void)state;
     for (uint64_t seed = 1; seed <= 40; seed++) {
-        uint32_t most = seed % 4 == 0 ? MOST : seed % 4 == 1 ? 20 : 300;
+        uint32_t most = seed % 4 == 0 ? ELEMENTS_MAX : seed % 4 == 1 ? 20 : 300;
 
         rng = seed * 7368787;
         count = 0;

@@ -9,7 +9,7 @@
 
 #include "server/collection/stream_group.h"
 
-enum { MOST = 3000, ROOM = 8 << 20, PAIRS_MOST = 4, TEXT_MAX = 5000, CONSUMERS = 5 };
+enum { ENTRIES_MAX = 3000, ROOM = 8 << 20, PAIRS_MAX = 4, TEXT_MAX = 5000, CONSUMERS = 5 };
 
 static uint64_t rng;
 static uint32_t roll(uint32_t n)
@@ -25,12 +25,12 @@ static uint32_t roll(uint32_t n)
 struct entry {
     struct stream_id id;
     uint32_t pairs;
-    struct slice words[2 * PAIRS_MOST];
+    struct slice words[2 * PAIRS_MAX];
     int consumer; /* the consumer for which it is pending, or -1 */
 };
-static struct entry entries[MOST];
+static struct entry entries[ENTRIES_MAX];
 static uint32_t count;
-static struct entry gone[MOST]; /* removed from the stream, but still pending */
+static struct entry gone[ENTRIES_MAX]; /* removed from the stream, but still pending */
 static uint32_t gone_len;
 static struct stream_id last;
 
@@ -58,7 +58,7 @@ static struct slice any_text(void)
 static struct entry any_entry(void)
 {
     static const char *const fields[] = {"temperature", "user", "7", ""};
-    struct entry e = {.id = last, .pairs = roll(8) ? 2 : 1 + roll(PAIRS_MOST), .consumer = -1};
+    struct entry e = {.id = last, .pairs = roll(8) ? 2 : 1 + roll(PAIRS_MAX), .consumer = -1};
 
     e.id.ms += roll(3) ? 0 : roll(50) ? roll(2000) : UINT64_C(1) << (30 + roll(25));
     e.id.seq = e.id.ms != last.ms ? roll(2) * roll(300) : last.seq + 1 + roll(2) * roll(5000);
@@ -286,7 +286,7 @@ static void step(void)
             give(roll(2) ? at : count - 1);
         break;
     default:
-        if (count < MOST && gone_len < MOST / 2)
+        if (count < ENTRIES_MAX && gone_len < ENTRIES_MAX / 2)
             add();
     }
 }

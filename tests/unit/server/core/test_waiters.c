@@ -9,7 +9,7 @@
 
 #include "server/core/waiters.h"
 
-enum { MANY = 100, MOST = 1000 };
+enum { MANY = 100, LIMIT = 1000 };
 
 static struct waiters *waiters;
 static struct waiter w[MANY];
@@ -36,7 +36,7 @@ static int teardown(void **state)
 
 static enum waiters_answer join(unsigned i, uint64_t hash)
 {
-    enum waiters_answer answer = waiters_join(waiters, &w[i], hash, 0, MOST, MANY);
+    enum waiters_answer answer = waiters_join(waiters, &w[i], hash, 0, LIMIT, MANY);
 
     waiters_check(waiters);
     return answer;
@@ -91,7 +91,7 @@ static void test_keys_and_databases_have_separate_queues(void **state)
     assert_int_equal(join(0, 1), WAITERS_FIRST);
     assert_int_equal(join(1, 1 + 64 * 64), WAITERS_FIRST);
     assert_int_equal(join(2, 1), WAITERS_BEHIND);
-    assert_int_equal(waiters_join(waiters, &w[3], 1, 9, MOST, MANY), WAITERS_FIRST);
+    assert_int_equal(waiters_join(waiters, &w[3], 1, 9, LIMIT, MANY), WAITERS_FIRST);
     waiters_check(waiters);
     assert_int_equal(waiters_first(waiters, 1, 9), 4);
     assert_int_equal(leave(0), 3);
@@ -154,7 +154,7 @@ static void test_first_requests_of_a_database(void **state)
 
     (void)state;
     for (unsigned i = 0; i < 20; i++)
-        waiters_join(waiters, &w[i], i / 2, i % 4 < 2, MOST, MANY);
+        waiters_join(waiters, &w[i], i / 2, i % 4 < 2, LIMIT, MANY);
     waiters_each_first(waiters, 1, add, &some);
     waiters_each_first(waiters, -1, add, &all);
     assert_int_equal(some.n, 5);
@@ -198,7 +198,7 @@ static void test_random_steps(void **state)
         default:
             if (w[i].joined && w[i].hash != key)
                 waiters_leave(waiters, &w[i]);
-            assert_true(waiters_join(waiters, &w[i], key, 0, MOST, MANY) != WAITERS_FULL);
+            assert_true(waiters_join(waiters, &w[i], key, 0, LIMIT, MANY) != WAITERS_FULL);
             at[i] = key;
         }
         waiters_check(waiters);

@@ -10,7 +10,7 @@
 
 #include "server/herd/lease.h"
 
-enum { MIB = 1 << 20, MOST = 10 };
+enum { MIB = 1 << 20, NEGATIVES_MAX = 10 };
 
 static const instant now = {1700000000000};
 static struct store *store;
@@ -31,7 +31,7 @@ static int setup(void **state)
     store = store_new(&config, err, sizeof err);
     assert_non_null(store);
     local = store_local_new(store);
-    store_set_negatives_max(store, MOST);
+    store_set_negatives_max(store, NEGATIVES_MAX);
     return local == NULL;
 }
 
@@ -85,12 +85,12 @@ static bool learn(unsigned i)
 static void test_no_more_than_the_limit(void **state)
 {
     (void)state;
-    for (unsigned i = 0; i < 2 * MOST; i++)
-        assert_int_equal(learn(i), i < MOST);
-    assert_int_equal(stats().negatives, MOST);
-    assert_int_equal(stats().negatives_refused, MOST);
+    for (unsigned i = 0; i < 2 * NEGATIVES_MAX; i++)
+        assert_int_equal(learn(i), i < NEGATIVES_MAX);
+    assert_int_equal(stats().negatives, NEGATIVES_MAX);
+    assert_int_equal(stats().negatives_refused, NEGATIVES_MAX);
     assert_true(learn(0)); /* this key is known already, and counts only once */
-    assert_int_equal(stats().negatives, MOST);
+    assert_int_equal(stats().negatives, NEGATIVES_MAX);
 }
 
 static void test_each_way_to_remove_a_negative_makes_room(void **state)
@@ -99,7 +99,7 @@ static void test_each_way_to_remove_a_negative_makes_room(void **state)
     struct store_edit edit;
 
     (void)state;
-    for (unsigned i = 0; i < MOST; i++)
+    for (unsigned i = 0; i < NEGATIVES_MAX; i++)
         learn(i);
     open_key(0, now, &edit);
     store_edit_drop(&edit);
@@ -110,8 +110,8 @@ static void test_each_way_to_remove_a_negative_makes_room(void **state)
     open_key(2, after(now, (span){1000}), &edit); /* this one has expired */
     assert_false(edit.found);
     store_edit_end(&edit);
-    assert_int_equal(stats().negatives, MOST - 3);
-    assert_true(learn(MOST));
+    assert_int_equal(stats().negatives, NEGATIVES_MAX - 3);
+    assert_true(learn(NEGATIVES_MAX));
     store_flush(store);
     assert_int_equal(stats().negatives, 0);
 }

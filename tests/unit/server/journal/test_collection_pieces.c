@@ -22,7 +22,7 @@
 #include "server/worker.h"
 #include "tests/unit/support/long.h"
 
-enum { WORDS_MOST = 16, JOB_BYTES = 820 /* four of these leave a fifth of a chunk empty */ };
+enum { WORDS_MAX = 16, JOB_BYTES = 820 /* four of these leave a fifth of a chunk empty */ };
 
 static char dir[32];
 static struct server *server;
@@ -87,9 +87,9 @@ static unsigned roll(unsigned n)
 /* Runs a request. `#` becomes a number below `range`, `@` a text of any length, and `_` an empty word. */
 static void run_one(char *line, unsigned range)
 {
-    static char words[WORDS_MOST][JOB_BYTES + 1];
-    struct slice argv[WORDS_MOST];
-    struct request rq = {.argv = argv, .argv_max = WORDS_MOST};
+    static char words[WORDS_MAX][JOB_BYTES + 1];
+    struct slice argv[WORDS_MAX];
+    struct request rq = {.argv = argv, .argv_max = WORDS_MAX};
 
     for (char *word; (word = strsep(&line, " ")) != NULL; rq.argc++) {
         char *to = words[rq.argc];

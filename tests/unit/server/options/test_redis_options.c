@@ -76,7 +76,7 @@ static void expect_shown(const char *name, const char *want)
     assert_string_equal(got, want);
 }
 
-static void begin_anew(void)
+static void reset_options(void)
 {
     options_free(&o);
     options_defaults(&o);
@@ -86,7 +86,7 @@ static void expect_load_error(const char *text, const char *reason)
 {
     char want[OPTION_ERROR_MAX];
 
-    begin_anew();
+    reset_options();
     assert_false(load(text));
     snprintf(want, sizeof want, "%s:%s", path_of("conf"), reason);
     assert_string_equal(err.text, want);
@@ -139,7 +139,7 @@ static void tls_cluster_is_taken_where_links_are_encrypted(void **state)
 {
     (void)state;
     assert_true(load("tls-cluster yes\n"));
-    begin_anew();
+    reset_options();
     assert_true(load("tls-cluster yes\ncluster-enabled yes\ncluster-secret-file /etc/secret\n"));
     expect_load_error("tls-cluster yes\ncluster-enabled yes\n",
                       "1: 'tls-cluster' cannot be 'yes': argument can only be 'no': links between nodes are "
@@ -162,7 +162,7 @@ static void a_broken_promise_is_refused_with_all_that_are(void **state)
                       "2: 'save' cannot be '900 1 300 10': " REASON_SAVE);
     expect_load_error("min-replicas-to-write 1\nreplicaof 10.0.0.1 6379\nsave 60 1\n",
                       "3: 'save' cannot be '60 1': " REASON_SAVE ". The same for replicaof");
-    begin_anew();
+    reset_options();
     assert_true(load("save 900 1\nsave \"\"\n")); /* the last line counts */
 }
 
@@ -171,11 +171,11 @@ static void min_replicas_to_write_needs_a_replica(void **state)
     (void)state;
     assert_true(load("cluster-enabled yes\nstandby kept\nmin-slaves-to-write 1\n"));
     expect_shown("min-replicas-to-write", "1");
-    begin_anew();
+    reset_options();
     assert_false(load("cluster-enabled yes\nstandby kept\nmin-replicas-to-write 2\n"));
-    begin_anew();
+    reset_options();
     assert_false(load("cluster-enabled yes\nmin-replicas-to-write 1\n"));
-    begin_anew();
+    reset_options();
     assert_true(load("min-replicas-to-write 1\naccept-redis-conf yes\n"));
     expect_shown("min-replicas-to-write", "0");
 }
@@ -188,7 +188,7 @@ static void accept_redis_conf_takes_it_wherever_it_stands(void **state)
     assert_true(load("appendonly yes\nsave 900 1\nsave 300 10\naccept-redis-conf yes\n"));
     expect_shown("appendonly", "no");
     expect_shown("save", "");
-    begin_anew();
+    reset_options();
     write_bytes("conf", "appendonly yes\n", 15);
     args[1] = (char *)(uintptr_t)path_of("conf");
     assert_int_equal(options_parse_args(&o, 5, args, &err), OPTIONS_RUN);
@@ -221,7 +221,7 @@ static void command_lines_of_compose_files_are_taken(void **state)
     expect_shown("save", "");
     expect_shown("loglevel", "warning");
     expect_shown("maxmemory", "67108864");
-    begin_anew();
+    reset_options();
     assert_int_equal(options_parse_args(&o, 6, plain, &err), OPTIONS_WRONG);
     assert_string_equal(err.text, "option 'save' cannot be '60 1': " REASON_SAVE);
 }
@@ -301,7 +301,7 @@ static size_t as_utf16(const char *text, bool mark, bool big_endian, char *out)
 
 static void expect_same(const char *bytes, size_t len)
 {
-    begin_anew();
+    reset_options();
     write_bytes("conf", bytes, len);
     assert_true(options_load_file(&o, path_of("conf"), &err));
     assert_int_equal(o.port, 7000);
@@ -407,7 +407,7 @@ static void user_has_two_meanings(void **state)
     assert_true(load("user corral\n")); /* the system user of the process */
     assert_string_equal(o.user, "corral");
     assert_null(o.users);
-    begin_anew();
+    reset_options();
     assert_true(load("port 1\nuser a on \">two words\" ~x\nuser corral\nuser b off\n# end\n"));
     assert_string_equal(o.user, "corral");
     assert_string_equal(o.users, "user\x1f"
@@ -459,7 +459,7 @@ static void included_options_are_overruled_behind_them(void **state)
     snprintf(want, sizeof want, "%s\n# Added by CONFIG REWRITE\nhz 30\nherd-protect \"\"\nherd-protect b:*\n",
              text);
     expect_rewritten(want);
-    begin_anew();
+    reset_options();
     assert_true(options_load_file(&o, path_of("conf"), &err));
     assert_string_equal(o.herd_protect, "b:*");
 }

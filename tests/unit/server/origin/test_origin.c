@@ -45,7 +45,7 @@ enum {
     RETRIES = 2,
     IN_FLIGHT = 2,
     BASE_MS = 10,
-    MOST_MS = 80,
+    RETRY_MAX_MS = 80,
     FAILURES = 4,
     OPEN_MS = 1000,
     RETRY_AFTER_MS = 20000
@@ -60,7 +60,7 @@ static void rig_open(struct rig *r)
     *r = (struct rig){0};
     now_ms = 1000000;
     r->options.origin_retry_base_ms = BASE_MS;
-    r->options.origin_retry_max_ms = MOST_MS;
+    r->options.origin_retry_max_ms = RETRY_MAX_MS;
     r->options.origin_breaker_failures = FAILURES;
     r->options.origin_breaker_open_ms = OPEN_MS;
     r->options.origin_retry_after_max_ms = RETRY_AFTER_MS;
@@ -235,7 +235,7 @@ static void after_several_failures_the_origin_gets_no_requests(void **state)
         ask(&r, &a, false);
         for (; a.ended == 0; i++) {
             answer(&r, &a, ANSWER_FAILED);
-            pass(&r, MOST_MS);
+            pass(&r, RETRY_MAX_MS);
         }
         assert_int_equal(a.kind, ANSWER_FAILED);
     }
@@ -392,7 +392,7 @@ static void an_origin_that_refuses_writes_still_gets_reads(void **state)
         pass(&r, 100);
         answer_all(&r, ANSWER_DONE);
     }
-    pass(&r, MOST_MS);
+    pass(&r, RETRY_MAX_MS);
     answer_all(&r, ANSWER_DONE);
     for (unsigned i = 0; i < WRITES; i++) {
         assert_int_equal(writes[i].ended, 1);
@@ -400,7 +400,7 @@ static void an_origin_that_refuses_writes_still_gets_reads(void **state)
     }
     assert_true(origin_takes_writes(r.origin, why));
 
-    for (write_through(&r, &through); through.ended == 0; pass(&r, MOST_MS))
+    for (write_through(&r, &through); through.ended == 0; pass(&r, RETRY_MAX_MS))
         answer_all(&r, ANSWER_NOT_NOW);
     assert_string_equal(through.why, "no"); /* the error of its own request */
     rig_close(&r);

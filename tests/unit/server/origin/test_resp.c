@@ -126,7 +126,7 @@ static void a_password_that_no_user_has_is_tried_alone(void **state)
 
 /* After a failover, the name leads to another server. Without a new look-up, the node would write to a
  * replica for ever. */
-static void after_readonly_the_name_is_looked_up_anew(void **state)
+static void after_readonly_the_name_is_looked_up_again(void **state)
 {
     int old = listen_at("127.0.0.1"), promoted = listen_at("127.0.0.2"), fd, to;
     struct wanted w, read;
@@ -265,7 +265,7 @@ int main(void)
         TEST(an_address_that_is_silent_does_not_take_all_the_time),
         TEST(nothing_is_asked_before_password_and_database_are_accepted),
         TEST(a_password_that_no_user_has_is_tried_alone),
-        TEST(after_readonly_the_name_is_looked_up_anew),
+        TEST(after_readonly_the_name_is_looked_up_again),
         TEST(what_was_not_asked_ends_the_connection_and_not_the_node),
         TEST(a_request_that_is_cancelled_leaves_its_place_behind),
         TEST(nobody_waits_for_a_silent_name_server),

@@ -430,7 +430,7 @@ static void items_that_are_stored_after_a_drop_stay(void **state)
  * possible again. */
 static void too_many_groups_are_refused(void **state)
 {
-    enum { MOST = 16 * MIB / GROUPS_MEMORY_PER_NOTE };
+    enum { LIMIT = 16 * MIB / GROUPS_MEMORY_PER_NOTE };
     struct rig *r = rig_with(16 * MIB, "adaptive", 2);
     struct slice name;
     char text[GROUPS_LENGTHS_NOTED + 2];
@@ -447,8 +447,8 @@ static void too_many_groups_are_refused(void **state)
     tick_to_the_end(r);
     do
         snprintf(text, sizeof text, "%06u", n);
-    while (drop_one(r, 0, GROUP_PREFIX, (struct slice){(uint8_t *)text, 6}) && ++n < 2 * MOST);
-    assert_int_equal(n, MOST);
+    while (drop_one(r, 0, GROUP_PREFIX, (struct slice){(uint8_t *)text, 6}) && ++n < 2 * LIMIT);
+    assert_int_equal(n, LIMIT);
     tick_to_the_end(r);
     assert_true(drop_one(r, 0, GROUP_PREFIX, (struct slice){(uint8_t *)text, 6}));
     rig_free(r);
@@ -487,23 +487,23 @@ static void name_lengths(struct slice *names, unsigned n)
 /* A drop notes either all of its groups or none. */
 static void groups_are_dropped_together(void **state)
 {
-    enum { MOST = GROUPS_LENGTHS_MOST };
+    enum { LIMIT = GROUPS_LENGTHS_MOST };
     struct rig *r = rig_new("adaptive", 1);
     struct slice names[GROUPS_LENGTHS_NOTED + 1];
-    const struct group_drop most = {.kind = GROUP_PREFIX, .names = names, .len = MOST};
+    const struct group_drop most = {.kind = GROUP_PREFIX, .names = names, .len = LIMIT};
     struct store_value v = {.head = slice_of("value")};
     struct key key = store_key(r->store, (struct slice){(const uint8_t *)"\0", 1});
     struct store_edit edit;
 
     (void)state;
     name_lengths(names, GROUPS_LENGTHS_NOTED + 1);
-    assert_false(groups_fit_at_all(GROUP_PREFIX, names, MOST + 1));
-    assert_true(groups_fit_at_all(GROUP_PREFIX, names, MOST));
-    assert_true(groups_fit_at_all(GROUP_TAG, names, MOST + 1));
+    assert_false(groups_fit_at_all(GROUP_PREFIX, names, LIMIT + 1));
+    assert_true(groups_fit_at_all(GROUP_PREFIX, names, LIMIT));
+    assert_true(groups_fit_at_all(GROUP_TAG, names, LIMIT + 1));
     store_edit_begin(r->store, r->local, &key, r->now, &edit);
     assert_int_equal(store_edit_put(&edit, &v), STORE_OK);
     store_edit_end(&edit);
-    for (unsigned i = MOST; i <= GROUPS_LENGTHS_NOTED; i++) /* room for one length too few */
+    for (unsigned i = LIMIT; i <= GROUPS_LENGTHS_NOTED; i++) /* room for one length too few */
         assert_true(drop_one(r, 0, GROUP_PREFIX, names[i]));
     assert_false(store_drop_groups(r->store, &most));
     store_edit_begin(r->store, r->local, &key, r->now, &edit);

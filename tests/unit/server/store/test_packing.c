@@ -183,7 +183,7 @@ static void check_scanned(void *arg, const struct scan_item *item)
     has_value(r, &r->items[atoi(number)], scan_value(item));
 }
 
-static void tend(struct rig *r)
+static void run_maintenance(struct rig *r)
 {
     while (store_pack(r->local, r->now, 1000) || store_tick(r->store, 0, r->now, 1000))
         ;
@@ -260,7 +260,7 @@ static void learn(struct rig *r)
 {
     for (unsigned tries = 0; !store_train(r->store, true); tries++) {
         assert_true(tries < 10);
-        tend(r);
+        run_maintenance(r);
     }
 }
 
@@ -279,7 +279,7 @@ static void readers_get_plain_values(void **state)
                 if ((cursor = store_scan(r->store, STORE_ALL_DATABASES, cursor, 100, r->now, check_scanned,
                                          r)) == 0)
                     break;
-            tend(r);
+            run_maintenance(r);
             assert_true(stats_of(r).packed > 100);
         }
         assert_true(r->hits > 10000);
@@ -307,7 +307,7 @@ static void existing_values_are_packed_too(void **state)
     assert_int_equal(before.packed, 0);
     assert_true(store_set_packing(r->store, PACK_ALWAYS, &why));
     learn(r);
-    tend(r);
+    run_maintenance(r);
     packed = stats_of(r);
     assert_int_equal(packed.items, before.items);
     assert_true(packed.packed >
@@ -355,7 +355,7 @@ static void packing_begins_when_it_saves_more_than_it_needs(void **state)
     store_similar(r, 1000, 10000);
     for (unsigned i = 0; i < 100 && stats_of(r).packed == 0; i++) {
         (void)store_train(r->store, false); /* its thread may have been faster */
-        tend(r);
+        run_maintenance(r);
     }
     assert_int_equal(stats_of(r).packed, 10000);
     rig_free(r);
@@ -368,7 +368,7 @@ static struct rig *packed_rig(uint64_t memory, const char *policy)
 
     store_similar(r, 0, 10000);
     learn(r);
-    tend(r);
+    run_maintenance(r);
     assert_int_equal(stats_of(r).packed, 10000);
     return r;
 }
@@ -395,7 +395,7 @@ static void writers_pack_nothing(void **state)
     assert_int_equal(stats_of(r).packed, 9000);
     assert_true(stats_of(r).pack_backlog_bytes >= 2000 * 600);
     assert_int_equal(store_pack_need(r->local), PACK_NEED_SOON);
-    tend(r);
+    run_maintenance(r);
     assert_int_equal(stats_of(r).packed, 11000);
     assert_int_equal(stats_of(r).pack_backlog_bytes, 0);
     assert_int_equal(store_pack_need(r->local), PACK_NEED_NONE);
@@ -409,10 +409,10 @@ static void a_value_in_the_place_of_an_incompressible_one_is_packed(void **state
 
     (void)state;
     put(r->store, r->local, "more:x", (struct slice){value, make_value(r, 10, sizeof value, value)});
-    tend(r);
+    run_maintenance(r);
     assert_int_equal(stats_of(r).packed, 10000);
     put(r->store, r->local, "more:x", (struct slice){value, make_value(r, 11, sizeof value, value)});
-    tend(r);
+    run_maintenance(r);
     assert_int_equal(stats_of(r).packed, 10001);
     rig_free(r);
 }
@@ -476,7 +476,7 @@ static void a_full_store_overwrites_packed_values(void **state)
             k++;
             (void)store_pack(r->local, r->now, 1000);
         }
-        tend(r);
+        run_maintenance(r);
         while (takes(r, k, (struct slice){page, PACK_VALUE_MIN - 1}, none))
             k++;
         for (k = 0; k < 30; k++) {
@@ -524,7 +524,7 @@ static void pages_are_packed_and_thawed(void **state)
     (void)state;
     put(r->store, r->local, "page:longest", longest);
     put(r->store, r->local, "page:too long", too_long);
-    tend(r);
+    run_maintenance(r);
     assert_int_equal(stats_of(r).packed, 10001);
     assert_in_range(stats_of(r).blob_bytes, sizeof page, sizeof page * 3 / 2);
     store_check(r->store);
@@ -543,7 +543,7 @@ static void pages_are_packed_and_thawed(void **state)
     assert_int_equal(stats_of(r).packed, 10000);
     assert_true(stats_of(r).blob_bytes >= 2 * longest.len);
     store_check(r->store);
-    tend(r);
+    run_maintenance(r);
     assert_int_equal(stats_of(r).packed, 10001);
     rig_free(r);
 }
@@ -571,7 +571,7 @@ static void anything_may_happen_between_the_steps_of_a_page(void **state)
     (void)state;
     begin_to_pack_a_page(r);
     put(r->store, r->local, "page", page = page_of(r, 200000));
-    tend(r);
+    run_maintenance(r);
     assert_int_equal(stats_of(r).packed, 10001);
     assert_value(r, "page", page);
 
@@ -582,7 +582,7 @@ static void anything_may_happen_between_the_steps_of_a_page(void **state)
     store_similar(r, 20000, 30000);
     put(r->store, r->local, "page", page);
     learn(r);
-    tend(r);
+    run_maintenance(r);
     assert_int_equal(stats_of(r).packed, 10001);
     assert_value(r, "page", page);
 
@@ -603,7 +603,7 @@ static struct slice put_packed_page(struct rig *r, const char *name)
     struct slice page = page_of(r, 200000);
 
     put(r->store, r->local, name, page);
-    tend(r);
+    run_maintenance(r);
     return page;
 }
 
@@ -702,7 +702,7 @@ static void a_full_store_keeps_long_pages_packed(void **state)
         snprintf(name, sizeof name, "page:%u", roll(r, 500));
         page.len = PACK_VALUE_MAX - roll(r, 10000);
         put(r->store, r->local, name, page);
-        tend(r);
+        run_maintenance(r);
         struct key key = store_key(r->store, slice_of(name));
         store_edit_begin(r->store, r->local, &key, r->now, &e);
         assert_in_range(e.stored.len, e.shard->log_item_max, shard_packed_item_max(e.shard));
@@ -727,7 +727,7 @@ static void a_useless_dictionary_is_not_made_again_at_once(void **state)
     for (char name[] = "a"; name[0] <= 'z'; name[0]++)
         put(r->store, r->local, name, (struct slice){value, sizeof value});
     learn(r);
-    tend(r);
+    run_maintenance(r);
     for (unsigned round = 0; round < 3; round++)
         assert_false(store_train(r->store, false));
     assert_int_equal(stats_of(r).dictionary_bytes, 0);
@@ -745,10 +745,10 @@ static void a_long_value_that_is_changed_in_place_stays_plain(void **state)
     assert_int_equal(store_edit_write(&e, 200000, slice_of("x")), STORE_OK);
     store_edit_end(&e);
     learn(r);
-    tend(r);
+    run_maintenance(r);
     assert_int_equal(stats_of(r).packed, 10000);
     put(r->store, r->local, "bitmap", page_of(r, 200000));
-    tend(r);
+    run_maintenance(r);
     assert_int_equal(stats_of(r).packed, 10001);
     rig_free(r);
 }
@@ -762,7 +762,7 @@ static void a_long_bitmap_stays_plain_if_it_is_stored_as_a_whole(void **state)
     for (unsigned i = 0; i < 20000; i++)
         bits[roll(r, sizeof bits)] |= (uint8_t)(1 << roll(r, 8));
     put(r->store, r->local, "bitmap", (struct slice){bits, sizeof bits});
-    tend(r);
+    run_maintenance(r);
     assert_int_equal(stats_of(r).packed, 10000);
     rig_free(r);
 }
@@ -781,7 +781,7 @@ static void edited_values_do_not_keep_the_trainer_busy(void **state)
         store_edit_end(&e);
     }
     learn(r);
-    tend(r);
+    run_maintenance(r);
     for (unsigned round = 0; round < 3; round++)
         assert_false(store_train(r->store, false));
     rig_free(r);
@@ -808,7 +808,7 @@ static void compressed_values_do_not_keep_others_plain(void **state)
         }
         assert_true(store_set_packing(r->store, PACK_ALWAYS, &why));
         (void)store_train(r->store, false); /* its thread may have been faster */
-        tend(r);
+        run_maintenance(r);
         assert_in_range(stats_of(r).packed, 4000, 4100); /* the dictionary may contain a few others */
         assert_true(stats_of(r).packed_bytes * 4 < stats_of(r).packed_plain_bytes);
         rig_free(r);
@@ -843,7 +843,7 @@ static void only_values_with_many_reads_are_thawed(void **state)
     read_few_often(r, true);
     assert_in_range(stats_of(r).thawed, 95, 100);
     assert_int_equal(stats_of(r).packed, 10000 - stats_of(r).thawed);
-    tend(r);
+    run_maintenance(r);
     read_few_often(r, false);
     assert_int_equal(stats_of(r).packed, 10000);
     rig_free(r);
@@ -863,13 +863,13 @@ static void old_dictionaries_are_freed(void **state)
     (void)state;
     fill(r);
     learn(r);
-    tend(r);
+    run_maintenance(r);
     (void)store_train(r->store, false);
     one = stats_of(r).dictionary_bytes;
     assert_in_range(one, PACK_DICTIONARY_MAX / 8, 6 * PACK_DICTIONARY_MAX);
     for (unsigned i = 0; i < 5; i++) {
         learn(r);
-        tend(r);
+        run_maintenance(r);
         (void)store_train(r->store, false);
         assert_in_range(stats_of(r).dictionary_bytes, 1, one * 3 / 2);
     }
@@ -916,7 +916,7 @@ static uint64_t packed_bytes_of(const char *begin, bool own_prefixes, uint64_t *
 
     store_kinds(r, begin, own_prefixes);
     learn(r);
-    tend(r);
+    run_maintenance(r);
     (void)store_train(r->store, false);
     store_check(r->store);
     bytes = stats_of(r).value_bytes;

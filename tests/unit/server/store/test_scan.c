@@ -396,13 +396,13 @@ static bool scan_after_writes(unsigned old, unsigned stored)
 
 static void compaction_hides_no_new_item(void **state)
 {
-    enum { OLD = 12000, STEP = 50, MOST = 4000 };
+    enum { OLD = 12000, STEP = 50, LIMIT = 4000 };
     unsigned first = FEW;
 
     (void)state;
     while (!scan_after_writes(OLD, first)) {
         first += STEP;
-        assert_true(first < MOST);
+        assert_true(first < LIMIT);
     }
     assert_true(first > FEW);
     /* Around here, compaction has moved only a part of the place's segment. */

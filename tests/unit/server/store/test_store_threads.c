@@ -239,10 +239,10 @@ enum disturbance { DISTURB_NOTHING, DISTURB_POLICIES, DISTURB_DICTIONARIES };
  * dictionaries are freed. Returns how often this has happened. */
 static unsigned replace_dictionaries(struct world *w)
 {
-    enum { LEAST = 3 };
+    enum { REPLACED_MIN = 3 };
     unsigned replaced = 0;
 
-    while (replaced < LEAST || (atomic_load(&w->writing) != 0 && replaced < writes / 1000))
+    while (replaced < REPLACED_MIN || (atomic_load(&w->writing) != 0 && replaced < writes / 1000))
         replaced += store_train(w->store, true);
     atomic_store(&w->replaces, false);
     return replaced;

@@ -84,18 +84,19 @@ static size_t move(const char *name, instant now)
 {
     struct store_edit e = open_at(&from, name, now);
     struct slice rest = {bytes, 0};
-    struct wire_item p, q;
+    struct wire_item wire_item, decoded;
 
-    assert_true(wire_item_of(&e, &p));
-    rest.len = wire_item_size(&p);
+    assert_true(wire_item_of(&e, &wire_item));
+    rest.len = wire_item_size(&wire_item);
     assert_true(rest.len <= sizeof bytes);
-    assert_ptr_equal(wire_item_put(bytes, &p), bytes + rest.len);
+    assert_ptr_equal(wire_item_put(bytes, &wire_item), bytes + rest.len);
     store_edit_drop(&e);
     store_edit_end(&e);
     size_t len = rest.len;
-    assert_true(wire_item_take(&rest, &q));
+    assert_true(wire_item_take(&rest, &decoded));
     assert_int_equal(rest.len, 0);
-    assert_int_equal(wire_item_store(to.store, to.local, &q, after(now, (span){3600000}), 0, NULL), STORE_OK);
+    assert_int_equal(wire_item_store(to.store, to.local, &decoded, after(now, (span){3600000}), 0, NULL),
+                     STORE_OK);
     return len;
 }
 
@@ -144,18 +145,18 @@ static void the_time_on_the_way_counts_for_value_grace_and_lease(void **state)
                                    .token = 7,
                                    .lease_ms = 1200,
                                    .granted_ms_ago = 100};
-    struct wire_item p = sent;
+    struct wire_item wire_item = sent;
     struct store_edit e;
 
     (void)state;
-    wire_item_age(&p, (span){1500});
-    assert_int_equal(wire_item_store(to.store, to.local, &p, noon, 0, NULL), STORE_OK);
+    wire_item_age(&wire_item, (span){1500});
+    assert_int_equal(wire_item_store(to.store, to.local, &wire_item, noon, 0, NULL), STORE_OK);
     e = open_at(&to, "k", noon);
     assert_false(e.found || e.graced);
     store_edit_end(&e);
-    p = sent;
-    wire_item_age(&p, (span){1050});
-    assert_int_equal(wire_item_store(to.store, to.local, &p, noon, 0, NULL), STORE_OK);
+    wire_item = sent;
+    wire_item_age(&wire_item, (span){1050});
+    assert_int_equal(wire_item_store(to.store, to.local, &wire_item, noon, 0, NULL), STORE_OK);
     e = open_at(&to, "k", noon);
     assert_true(e.graced && !e.found);
     assert_int_equal(since(noon, e.expires).ms, 50);
@@ -260,13 +261,13 @@ static void a_damaged_collection_is_refused(void **state)
 {
     uint8_t run[PACKED_MAX];
     size_t len = packed_make(run, COLLECTION_HASH);
-    struct wire_item p = {.key = slice_of("k"), .db = 3, .state = ITEM_COLLECTION};
+    struct wire_item wire_item = {.key = slice_of("k"), .db = 3, .state = ITEM_COLLECTION};
 
     (void)state;
     packed_set(run, &len, slice_of("a"), slice_of("1"));
     run[len - 2] = 200; /* longer than the remaining bytes */
-    p.value = (struct slice){run, len};
-    assert_int_equal(wire_item_store(to.store, to.local, &p, noon, 0, NULL), STORE_TOO_BIG);
+    wire_item.value = (struct slice){run, len};
+    assert_int_equal(wire_item_store(to.store, to.local, &wire_item, noon, 0, NULL), STORE_TOO_BIG);
     struct store_edit e = open_at(&to, "k", noon);
     assert_false(e.found);
     store_edit_end(&e);
@@ -395,21 +396,21 @@ static void damaged_wire_items_are_refused(void **state)
     memcpy(good, bytes, len);
     for (size_t cut = 0; cut < len; cut++) {
         struct slice s = {good, cut};
-        struct wire_item p;
-        assert_false(wire_item_take(&s, &p));
+        struct wire_item wire_item;
+        assert_false(wire_item_take(&s, &wire_item));
     }
     for (unsigned i = 0; i < 200000; i++) {
         uint8_t *broken = malloc(len);
-        struct wire_item p;
+        struct wire_item wire_item;
 
         memcpy(broken, good, len);
         rng ^= rng << 13, rng ^= rng >> 7, rng ^= rng << 17;
         broken[rng % len] ^= (uint8_t)(rng >> 32);
         struct slice s = {broken, len};
-        if (wire_item_take(&s, &p)) {
+        if (wire_item_take(&s, &wire_item)) {
             size_t used = len - s.len;
-            assert_int_equal(wire_item_size(&p), used);
-            wire_item_put(back, &p);
+            assert_int_equal(wire_item_size(&wire_item), used);
+            wire_item_put(back, &wire_item);
             assert_memory_equal(back, broken, used);
         }
         free(broken);
@@ -430,12 +431,12 @@ static void an_item_of_a_dropped_group_is_not_stored(void **state)
     (void)state;
     assert_true(store_drop_groups(to.store, &drop));
     for (unsigned i = 0; i < 3; i++) {
-        struct wire_item p = {.db = 3, .key = slice_of("k1"), .value = slice_of("new")};
+        struct wire_item wire_item = {.db = 3, .key = slice_of("k1"), .value = slice_of("new")};
         struct store_edit e;
 
         if (i == 1)
             store_settle_drops(to.store, WHO);
-        assert_int_equal(wire_item_store(to.store, to.local, &p, noon,
+        assert_int_equal(wire_item_store(to.store, to.local, &wire_item, noon,
                                          i < 2 ? before : store_settled_drops(to.store), NULL),
                          STORE_OK);
         e = open_at(&to, "k1", noon);

@@ -10,14 +10,14 @@
 #include "server/core/out.h"
 #include "server/nodes/locations/joint_keys.h"
 
-enum { GRANT_MS = 100, HOST = 42, OTHER_HOST = 44, MOST = 10, GENERATION = 7 };
+enum { GRANT_MS = 100, HOST = 42, OTHER_HOST = 44, KEYS_MAX = 10, GENERATION = 7 };
 
 static const struct node_id home_id = {{1}}, joint_id = {{2}};
 static const instant now = {1000}, later = {1000 + 10 * GRANT_MS};
 static struct joint_keys *home, *joint;
 static struct joint_keys_grant grant;
 static struct clock_sample moment;
-static char visited[MOST + 1]; /* all names have one letter */
+static char visited[KEYS_MAX + 1]; /* all names have one letter */
 
 static int open_both(void **state)
 {
@@ -44,7 +44,7 @@ static int close_both(void **state)
 
 static bool leaves(const char *name, uint64_t host)
 {
-    return joint_keys_leaves(home, 0, slice_of(name), &joint_id, grant.number, 0, MOST, host);
+    return joint_keys_leaves(home, 0, slice_of(name), &joint_id, grant.number, 0, KEYS_MAX, host);
 }
 
 static enum joint_keys_place place_of(const char *name)
@@ -74,7 +74,7 @@ static const char *asked_back(uint64_t host)
     struct joint_keys_back back = {.is_noted = host != 0, .visit = visit_back};
 
     visited[0] = '\0';
-    if (joint_keys_next_back(home, &back, MOST) > 0)
+    if (joint_keys_next_back(home, &back, KEYS_MAX) > 0)
         assert_int_equal(back.process, host != 0 ? host : joint_keys_process(joint));
     return visited;
 }

@@ -10,7 +10,7 @@
 
 #include "server/nodes/near/borrowed.h"
 
-enum { MOST = 64, LONG_MS = 100000000 };
+enum { KEYS_MAX = 64, LONG_MS = 100000000 };
 
 /* Asks for a copy. The request was sent `ago` milliseconds before now. */
 static struct borrowed_answer ask(struct borrowed *b, uint64_t key, int64_t ago)
@@ -20,7 +20,7 @@ static struct borrowed_answer ask(struct borrowed *b, uint64_t key, int64_t ago)
     clock_sample_now(&a.sent);
     for (enum serving_clock c = 0; c < SERVING_CLOCKS; c++)
         a.sent.us[c] -= ago * 1000;
-    a.ticket = borrowed_ask(b, key, MOST, true, &a.renews);
+    a.ticket = borrowed_ask(b, key, KEYS_MAX, true, &a.renews);
     return a;
 }
 
@@ -29,7 +29,7 @@ static uint64_t ticket_of(const struct borrowed *b, uint64_t key)
     struct clock_sample now;
 
     clock_sample_now(&now);
-    return borrowed_ticket(b, key, MOST, &now);
+    return borrowed_ticket(b, key, KEYS_MAX, &now);
 }
 
 static void a_copy_can_be_used_once_it_is_lent(void **state)
@@ -123,7 +123,7 @@ static void refused_loans_and_a_full_table(void **state)
         borrowed_answered(b, &a);
         lent++;
     }
-    assert_int_equal(lent, MOST);
+    assert_int_equal(lent, KEYS_MAX);
     borrowed_free(&b);
 }
 
@@ -135,10 +135,10 @@ static void warm_keys_leave_room_for_hot_ones(void **state)
 
     (void)state;
     for (uint64_t key = 101; key < 10000; key += 2)
-        asked += borrowed_ask(b, key, MOST, false, &renews) != 0;
-    assert_int_equal(asked, MOST / 2);
-    assert_false(borrowed_wants(b, 7, MOST, false));
-    assert_true(borrowed_wants(b, 7, MOST, true));
+        asked += borrowed_ask(b, key, KEYS_MAX, false, &renews) != 0;
+    assert_int_equal(asked, KEYS_MAX / 2);
+    assert_false(borrowed_wants(b, 7, KEYS_MAX, false));
+    assert_true(borrowed_wants(b, 7, KEYS_MAX, true));
     borrowed_free(&b);
 }
 
