@@ -238,6 +238,19 @@ static unsigned told_of_self(struct membership *m, const struct record *told)
 
 /* ---- the others ------------------------------------------------------- */
 
+static bool is_other_process(const struct record *was, const struct record *is)
+{
+    return was->incarnation >> 16 != is->incarnation >> 16;
+}
+
+static int64_t longest_suspicion_us(const struct membership *m)
+{
+    const struct membership_options *o = &m->options;
+
+    return o->suspicion_most *
+           suspicion_least_us(o->suspicion_mult, roster_live(m->roster) + 1, o->probe_period_us);
+}
+
 /* Changes the state of a member, and spreads the news. */
 static void enter_state(struct membership *m, uint32_t member, const struct record *record)
 {
@@ -246,15 +259,14 @@ static void enter_state(struct membership *m, uint32_t member, const struct reco
 
     if (was_suspect && record->state != MEMBER_SUSPECT)
         suspicion_end(m, one->suspicion);
+    if (is_other_process(&one->record, record))
+        one->doubted_until_us = 0;
+    else if (one->record.state != MEMBER_ALIVE && record->state == MEMBER_ALIVE)
+        one->doubted_until_us = member_now(m) + longest_suspicion_us(m);
     if (one->record.state != record->state)
         one->changed_us = member_now(m);
     roster_set(m->roster, member, record);
     records_spread(m, member);
-}
-
-static bool is_other_process(const struct record *was, const struct record *is)
-{
-    return was->incarnation >> 16 != is->incarnation >> 16;
 }
 
 static enum member_event event_of(const struct record *was, const struct record *is)
@@ -353,6 +365,15 @@ static void change(struct membership *m, uint32_t member, const struct record *t
     tell(m, event_of(&was, to), to);
 }
 
+/* Returns true if this member may still act on suspicions from a time in which it reached nobody. */
+static bool may_have_been_cut_off(const struct membership *m, const struct node_id *id)
+{
+    uint32_t member = roster_find(m->roster, id);
+    const struct roster_member *one = member != NO_MEMBER ? roster_at(m->roster, member) : NULL;
+
+    return one != NULL && (one->record.state != MEMBER_ALIVE || member_now(m) < one->doubted_until_us);
+}
+
 unsigned records_told(struct membership *m, const struct record *told, const struct accusation *by,
                       bool exchanged, const struct node_id *by_whom)
 {
@@ -367,8 +388,10 @@ unsigned records_told(struct membership *m, const struct record *told, const str
         return told_of_new(m, told, by);
     known = &roster_at(m->roster, member)->record;
     /* After a partition, each side believes that the other one is dead, although both live. So if the record
-     * comes from an exchange, "dead" is only a reason to suspect a member that seems to live. */
-    if (exchanged && told->state == MEMBER_DEAD && known->state <= MEMBER_SUSPECT) {
+     * comes from an exchange or from the other side, "dead" is only a reason to suspect a member that seems
+     * to live. */
+    if (told->state == MEMBER_DEAD && known->state <= MEMBER_SUSPECT &&
+        (exchanged || may_have_been_cut_off(m, by_whom))) {
         milder.state = MEMBER_SUSPECT;
         by = &teller_only;
     }

@@ -259,6 +259,50 @@ static bool partitions_heal(uint64_t seed)
            partition(seed, 50, 1, 600 * INT64_C(1) * SECOND, 20 * SECOND);
 }
 
+/* Returns true if the nodes from `first` on have declared one of themselves dead. */
+static bool has_false_death(const struct members *c, unsigned first)
+{
+    for (unsigned i = first; i < c->count; i++) {
+        for (unsigned j = first; j < c->count; j++) {
+            if (i != j && members_belief(c, i, j) >= MEMBER_DEAD)
+                return true;
+        }
+    }
+    return false;
+}
+
+static bool return_does_harm(uint64_t seed, unsigned nodes, unsigned smaller, int64_t cut_us)
+{
+    struct members *c = usual(nodes, seed);
+    bool does_harm;
+
+    members_start_acquainted(c);
+    members_run(c, 2 * SECOND);
+    for (unsigned i = 0; i < smaller; i++)
+        world_side(c->world, i, 1);
+    members_run(c, cut_us);
+    for (unsigned i = 0; i < smaller; i++)
+        world_side(c->world, i, 0);
+    does_harm = members_until(c, has_false_death, smaller, 2 * MS, 12 * SECOND) >= 0;
+    members_free(&c);
+    return does_harm;
+}
+
+/* While nodes are cut off, they suspect the healthy ones, and then declare them dead. */
+static bool returning_nodes(uint64_t seed)
+{
+    unsigned runs = 0, harmful = 0;
+
+    for (int64_t cut_us = SECOND; cut_us < 16 * SECOND; cut_us += cut_us / 12) {
+        harmful += return_does_harm(seed + runs++, 3, 1, cut_us);
+        harmful += return_does_harm(seed + runs++, 5, 1, cut_us);
+        harmful += return_does_harm(seed + runs++, 6, 2, cut_us);
+    }
+    figure("after %u of %u partitions, the majority has declared one of its own nodes dead", harmful, runs);
+    EXPECT(harmful == 0);
+    return true;
+}
+
 /* T6: some nodes lose most of the packets that are sent to them. They may be declared dead, but no other
  * node may be. */
 static bool lossy_nodes(uint64_t seed, unsigned nodes, unsigned bad, int64_t us)
@@ -742,6 +786,7 @@ const struct story member_stories[] = {
     {"stalls-128", stalled_nodes_accuse_nobody_long, true, "as in Lifeguard's experiment"},
     {"one-way", one_way_cuts, false, "a link that is cut one way kills nobody"},
     {"partition", partitions_heal, false, "two halves become one again"},
+    {"return", returning_nodes, false, "nodes that return from a partition get no healthy one declared dead"},
     {"lossy", lossy_node, false, "a node that hardly hears does not bury the others"},
     {"lossy-1000", lossy_nodes_1000, true, "nor do 10 of 1000"},
     {"restart", restart_is_seen, false, "a restart is seen as one, even with a forgotten boot count"},
