@@ -51,11 +51,16 @@ class Bystanders(Callers):
         self.note_homes(k)
         self.incidents[-1].victims.add(k)
 
+    def note_failover(self, k):
+        """Call it before a fault in which the standby of node K may take over."""
+        self.note_homes(k)
+        self.incidents[-1].replaced.add(k)
+
     @contextlib.contextmanager
     def incident(self):
         number, reads = len(self.incidents) + 1, []
         writes = [o._replace(value=number) for o in self.send_all(SET, "SET", number)]
-        self.incidents.append(bystander_history.Incident(writes, {key: set() for key in KEYS}, set(), reads))
+        self.incidents.append(bystander_history.Incident(writes, {key: set() for key in KEYS}, set(), reads, set()))
         yield
         reads += [o._replace(value=o.value and int(o.value), outcome=OK if o.value else MISS) for o in self.send_all(GET, "GET")]
 

@@ -433,7 +433,12 @@ class Locks(Judge):
 
 class Bystanders(Judge):
     def check(self, read, victims, have_disks=True):
-        return bystander_history.check([([op(SET, 1, 2)], {"key": {3}}, victims, [read])], have_disks)
+        return bystander_history.check([([op(SET, 1, 2)], {"key": {3}}, victims, [read], set())], have_disks)
+
+    def test_a_failover_excuses_only_cache_keys_of_its_node(self):
+        for key, replaced, losses in ("a:cache:1", {3}, 0), ("a:cache:1", {2}, 1), ("a:kept:1", {3}, 1):
+            incident = [op(SET, 1, 2)._replace(key=key)], {key: {3}}, set(), [miss(9)], replaced
+            self.assertEqual(len(bystander_history.check([incident])), losses)
 
     def test_only_a_fault_of_its_node_or_lost_disks_excuse_a_loss(self):
         self.finds("a node without a fault lost a key", self.check(miss(9), {1, 2}))

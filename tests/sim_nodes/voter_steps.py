@@ -110,12 +110,15 @@ def majority_loses_files(w, voters):
 
 
 @voter_step
-def switch_reboots(w, _):
-    """No node reaches another one, and their ports return within some seconds. No key may be lost, unless a standby
-    takes over from a late node."""
-    for k in w.nodes.running() if "standby" in w.plan.options else []:
-        announce(w, k, "may lose the keys that have no replica")
-    cables = [between([k], w.nodes.places) for k in w.random.sample(w.nodes.places, len(w.nodes.places))]
+def switch_reboots(w, voters):
+    """No node reaches another one, and their ports return within some seconds. A standby may take over from a node that
+    returns after the quorum, and lacks some of its cache keys. No other key may be lost."""
+    order = w.random.sample(w.nodes.places, len(w.nodes.places))
+    last_of_quorum = sorted(map(order.index, voters))[len(voters) // 2]
+    for client in w.bystanders if "standby" in w.plan.options else []:
+        for k in order[last_of_quorum + 1:]:
+            client.note_failover(k)
+    cables = [between([k], w.nodes.places) for k in order]
     for routes in cables:
         change_routes_by(1, routes, cuts=1)
     sleep(w.random.choice([4, 10]))
