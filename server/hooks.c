@@ -275,6 +275,7 @@ const struct hooks hooks = {
     .lose_turn = lose_turn,
     .count_hang_up = count_hang_up,
     .unanswered = unanswered_input,
+    .script_deletes = script_deletes,
     .link_open = inbound_open,
     .link_close = inbound_close,
     .link_is_idle = inbound_is_idle,

@@ -19,6 +19,15 @@ static inline bool delete_is_hint(const struct delete_guard *guard)
     return guard != NULL && guard->values_after.ms != 0;
 }
 
+/* Afterwards, `into` spares only what both guards have spared. */
+static inline void delete_guard_merge(struct delete_guard *into, const struct delete_guard *other)
+{
+    if (is_before(into->locks_after, other->locks_after))
+        into->locks_after = other->locks_after;
+    if (is_before(into->values_after, other->values_after))
+        into->values_after = other->values_after;
+}
+
 bool delete_guard_spares(struct exec *x, struct store_edit *edit);
 /* Returns true if the item must stay. The handler then replies as if the key did not exist. */
 static inline bool delete_spares(struct exec *x, struct store_edit *edit)

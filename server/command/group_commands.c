@@ -15,6 +15,7 @@
 #include "server/command/operator/why.h"
 #include "server/command/refuse.h"
 #include "server/command/run.h"
+#include "server/command/scan/group_scan.h"
 #include "server/command/tags.h"
 #include "server/command/value.h"
 #include "server/command/words.h"
@@ -79,15 +80,22 @@ static uint64_t begun_by(const struct exec *x)
     return x->gathered != NULL ? address_of(x->session) : 0;
 }
 
+static bool is_from_node(const struct exec *x)
+{
+    return x->asked != NULL && (x->asked->header.flags & PEER_LOCAL);
+}
+
 /* Returns true if another node reports that all nodes have executed a drop (remote/gather/invalidate_all.c).
  */
 static bool is_settled(const struct exec *x, const struct request *rq)
 {
-    return x->asked != NULL && (x->asked->header.flags & PEER_LOCAL) && slice_is(rq->argv[1], "settled");
+    return is_from_node(x) && slice_is(rq->argv[1], "settled");
 }
 
 uint32_t invalidategroup_flags(uint32_t flags, const struct request *rq)
 {
+    if (group_scan_is_asked(rq))
+        return (flags & ~(uint32_t)CMD_WRITE) | CMD_SKIP_MONITOR;
     return rq->argc > 1 && slice_is(rq->argv[1], "settled") ? flags | CMD_SKIP_MONITOR : flags;
 }
 
@@ -119,7 +127,7 @@ static void reply_done(struct exec *x)
     const struct routes *routes = x->worker->routes.routes;
     char text[KNOWN_MEMBERS_TEXT];
 
-    if (x->asked == NULL || !(x->asked->header.flags & PEER_LOCAL) || routes == NULL) {
+    if (!is_from_node(x) || routes == NULL) {
         group_reply_done(x);
         return;
     }
@@ -200,6 +208,10 @@ void cmd_invalidate_group(struct exec *x, struct request *rq)
     if (is_settled(x, rq)) {
         store_settle_drops(x->store, drop.begun_by);
         reply_ok(x);
+        return;
+    }
+    if (is_from_node(x) && x->asked->asker == 0 && group_scan_is_asked(rq)) { /* not for a client */
+        group_scan_serve(x, rq);
         return;
     }
     if (!names_group(rq)) {

@@ -257,6 +257,10 @@ struct hooks {
     /* For a node that stops: begins to write the kept keys that it still has to a file.
      * `is_unconfirmed`: its standby may have taken them over. */
     void (*set_all_aside)(struct server *server, bool is_unconfirmed);
+
+    /* ---- remote/: hints for a failed script; script/script.h ---- */
+    void (*script_deletes)(const struct exec *x, const struct command *command, const struct request *rq,
+                           void (*visit)(void *arg, struct slice name), void *arg);
 };
 
 extern const struct hooks hooks; /* server/hooks.c */

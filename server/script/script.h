@@ -46,6 +46,10 @@ struct script *interpreter_load(struct exec *x, struct slice text, bool loaded);
  * got the error. */
 struct library *interpreter_library(struct exec *x, struct slice code, char *why, size_t room);
 
+/* Visits the keys that a script or function deletes before it looks at the store. Changes nothing. */
+void script_deletes(const struct exec *x, const struct command *command, const struct request *rq,
+                    void (*visit)(void *arg, struct slice name), void *arg);
+
 /* ---- script.c, for function.c ---- */
 
 /* Checks that the request has enough words for n keys. Returns false if not. Then the client has already got

@@ -65,3 +65,13 @@ struct script *interpreter_load(struct exec *x, struct slice text, bool loaded)
     refuse(x);
     return NULL;
 }
+
+void script_deletes(const struct exec *x, const struct command *command, const struct request *rq,
+                    void (*visit)(void *arg, struct slice name), void *arg)
+{
+    (void)x;
+    (void)command;
+    (void)rq;
+    (void)visit;
+    (void)arg;
+}

@@ -10,16 +10,33 @@ import delete_history
 import machine
 import steps
 from delete_history import FILL, LOCK, OLD, Case
-from dialects import DIALECTS, read_resp, resp
+from dialects import DIALECTS, Resp2, Text, read_resp, resp
 from history import DEL, GET, MISS, OK, SET, UNKNOWN, Operation
 from machine import ADDRESS, now, sleep
 from workload import PORT, Workload, tally
 
-FORMS = ["resp2", "multi", "several", "multi several", "text", "meta", "binary"]
+FORMS = ["resp2", "multi", "several", "multi several", "text", "meta", "binary", "script"]
 FAULTS = ["stall", "split", "cut_off", "freeze_all", "crash"]
 SHARE = 0.5    # of the suitable seeds
 PATIENCE = 12  # seconds until a client gives up
 PROMISE = 1    # seconds in which a hint must arrive
+
+
+class Group(Resp2):
+    """Each key is its own tag, and the prefix of no other key."""
+
+    def __init__(self, kind):
+        self.kind = kind
+
+    def words(self, kind, key, value):
+        return ["INVALIDATE", self.kind, key] if kind == DEL else [kind, key, value, "TAGS", key]
+
+
+class GroupInText(Text):
+    FORMATS = {**Text.FORMATS, DEL: b"mi prefix %(key)s\r\n"}
+
+
+GROUP_FORMS = {"tag": Group("TAG"), "prefix": Group("PREFIX"), "mi": GroupInText()}
 
 
 def switch_on(plan, may_add_step):
@@ -44,13 +61,13 @@ class Deleters(Workload):
     def __init__(self, *scene):
         super().__init__(*scene)
         self.nodes, self.dice = self.weather.nodes, random.Random("deleters %d" % self.seed)
-        self.names, self.cases, self.failed = ("deleted:%d" % n for n in itertools.count()), [], []
+        self.names, self.cases, self.failed = ("deleted:%d;" % n for n in itertools.count()), [], []
         self.weather.deleters.append(self)
         self.run(self.play)
 
     def send(self, k, form, kind, key, value=""):
         """Returns an Operation, whose value is the reply or the error."""
-        dialect, begin, outcome, reply = DIALECTS[form], now(), UNKNOWN, None
+        dialect, begin, outcome, reply = GROUP_FORMS.get(form) or DIALECTS[form], now(), UNKNOWN, None
         with contextlib.suppress(OSError), machine.connect((ADDRESS % k, dialect.port), PATIENCE) as socket:
             socket.sendall(dialect.request(kind, key, value.encode()))
             outcome, reply = dialect.read(kind, socket.makefile("rb"))
@@ -97,9 +114,11 @@ class Deleters(Workload):
         self.entry, self.third = self.dice.sample([k for k in self.nodes.serving() if k != self.holder], 2)
         self.free_keys = (key for key in self.names if any(
             k == self.holder and first <= binascii.crc_hqx(key.encode(), 0) % 16384 <= last for first, last, k in ranges))
-        self.deletes, self.locks, self.tasks = [], {}, []
+        self.deletes, self.drops, self.locks, self.tasks = [], [], {}, []
         w.say("  %s: node %d gets deletes for node %d" % (fault, self.entry, self.holder))
         with w.during(w.faulty, w.delays):
+            self.groups = [(form, key) for form, key in zip(GROUP_FORMS, self.free_keys)
+                           if self.send(self.entry, form, SET, key, OLD).outcome == OK and fault != "crash"]
             getattr(self, fault)(self.stored_keys(), self.stored_keys())
             for task in self.tasks:
                 task.join()
@@ -107,6 +126,10 @@ class Deleters(Workload):
             sleep(PROMISE)
             self.cases += [Case(o, self.surviving_lock(o.key), self.read(self.third, o.key)) for o in self.deletes]
             w.start(self.holder)
+        if self.drops:  # their keys can be found only when no slots move
+            w.calm_down()
+            w.wait("hints did not end", lambda: self.nodes.figures(self.entry).get("hints_waiting") == "0")
+            self.cases += [Case(o, None, self.read(self.third, o.key)) for o in self.drops]
 
     def stored_keys(self):
         keys = itertools.islice(self.free_keys, len(FORMS))
@@ -124,6 +147,9 @@ class Deleters(Workload):
     def delete_all(self, keys, forms=FORMS):
         for key, form in zip(keys, itertools.cycle(forms)):
             self.meanwhile(lambda *how: self.deletes.append(self.send(self.entry, *how)), form, DEL, key)
+        while self.groups:
+            form, key = self.groups.pop()
+            self.meanwhile(lambda *how: self.drops.append(self.send(self.entry, *how)), form, DEL, key)
 
     def take_lock(self, key, *before):
         """A fault may lose the lock. It then also loses the witness, which is older and has the same slot."""

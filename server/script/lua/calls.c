@@ -14,6 +14,7 @@
 #include "server/command/users/permit.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/handover/joint/joint.h"
+#include "server/nodes/remote/ask/hints.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/lend.h"
 #include "server/nodes/remote/gather/everywhere.h"
@@ -257,6 +258,8 @@ static void run_command(struct exec *x, const struct command *c, struct request 
 {
     unsigned modes = atomic_load_explicit(&x->server->modes, memory_order_relaxed);
 
+    if (x->server->standby != NULL)
+        hints_script_executes(x, c, rq);
     if (!(modes & SERVER_ORIGINS) || origins_may_queue(x, c, rq))
         command_run_queued(x, c, rq);
     counter_add(x->counters, commands_processed, 1);
@@ -377,6 +380,8 @@ static int call(lua_State *lua, bool raises)
         lua_settop(lua, 0); /* frees the stack, because the words may have filled it */
         if (wrong == NULL && !push_reply(lua, i))
             wrong = "ERR not enough memory";
+    } else if (wrong == no_answer) {
+        hints_script_fails(i->run.x, command, &rq);
     }
     if (wrong != NULL) {
         calls_push_error(lua, wrong);

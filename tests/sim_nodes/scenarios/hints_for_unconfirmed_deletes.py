@@ -6,7 +6,7 @@ SETUP = {"options": {"standby": "yes", "keep": "kept:*"}}
 
 def play(s):
     s.until_voting()
-    (confirmed, lock, *gone), kept = s.some_keys_of(1, 7), s.key_of(1, "kept:")
+    (confirmed, lock, *gone), kept = s.some_keys_of(1, 8), s.key_of(1, "kept:")
     s.store(1, [confirmed, lock, kept, *gone], "old")
     s.until(lambda: s.info(1, "cluster_standby_percent") == 100)
     sleep(1)
@@ -15,7 +15,8 @@ def play(s):
     with s.cut([1]):
         impatient.write("delete " + gone[0])
         impatient.close()
-        client.send(["GETDEL", gone[1]], ["DEL", *gone[2:4], lock], ["MULTI"], ["DEL", gone[4]], ["EXEC"], ["DEL", kept])
+        client.send(["GETDEL", gone[1]], ["DEL", *gone[2:4], lock], ["MULTI"], ["DEL", gone[4]], ["EXEC"], ["DEL", kept],
+                    ["EVAL", "redis.call('del', KEYS[1])", 1, gone[5]])
         s.until_agreed(2, 3)
         assert s.read(2, gone) == ["old"] * len(gone)
         assert s.pipeline(2, [["DEL", lock], ["SET", lock, "me", "NX"]]) == [1, "OK"]

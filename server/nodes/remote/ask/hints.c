@@ -7,8 +7,11 @@
 #include "protocol/memcache_text.h"
 #include "server/base/check.h"
 #include "server/base/log.h"
+#include "server/core/hooks.h"
 #include "server/command/handlers.h"
+#include "server/command/words.h"
 #include "server/journal/core/journal.h"
+#include "server/nodes/remote/ask/group_hints.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/late_delete.h"
 #include "server/nodes/remote/ask/queue.h"
@@ -54,6 +57,7 @@ struct bin {
 struct hints {
     struct timer timer; /* must be the first member; see on_timer() */
     struct worker *worker;
+    struct group_hints *groups;
     struct hint *waiting;
     struct hint *unconfirmed; /* deletes that the standby may lack, oldest first. They are not counted yet */
     bool lacks_unconfirmed;   /* there was no room for some */
@@ -78,14 +82,13 @@ static size_t size_for(size_t key_len)
 }
 
 /* Returns NULL if the hints would then have more than `bytes_max`. */
-static struct hint *hint_new(const struct exec *x, int db, struct slice name, size_t bytes_max)
+static struct hint *hint_new(struct hints *all, int db, struct slice name, size_t bytes_max)
 {
-    struct hints *all = x->worker->links->hints;
     struct hint *h;
 
     if (all->bytes + size_for(name.len) > bytes_max || (h = malloc(size_for(name.len))) == NULL)
         return NULL;
-    *h = (struct hint){.all = all, .guard.values_after = x->now, .len = (uint16_t)name.len};
+    *h = (struct hint){.all = all, .len = (uint16_t)name.len};
     h->id[0] = (uint8_t)db;
     memcpy(h->id + 1, name.data, name.len);
     all->bytes += size_for(name.len);
@@ -110,7 +113,7 @@ static void end(struct hint *h)
     hint_free(h);
 }
 
-static void report_drop(struct hints *all, const char *why)
+void hints_report_drop(struct hints *all, const char *why)
 {
     counter_add(&all->worker->counters, hints_dropped, 1);
     if (log_limit_allows(&all->log_limit, all->worker->ticks_ms))
@@ -122,19 +125,13 @@ static void report_drop(struct hints *all, const char *why)
 static void drop(struct hint *h, const char *why)
 {
     if (!h->is_of_set)
-        report_drop(h->all, why);
+        hints_report_drop(h->all, why);
     end(h);
-}
-
-static instant later_of(instant a, instant b)
-{
-    return is_before(a, b) ? b : a;
 }
 
 static void merge(struct hint *into, struct hint *h)
 {
-    into->guard.locks_after = later_of(into->guard.locks_after, h->guard.locks_after);
-    into->guard.values_after = later_of(into->guard.values_after, h->guard.values_after);
+    delete_guard_merge(&into->guard, &h->guard);
     into->invalidates &= h->invalidates;
     into->goes_last |= h->goes_last;
     into->is_quiet |= h->is_quiet;
@@ -167,6 +164,28 @@ static void unlist(struct bin *bin, struct hint *h)
 {
     HASH_DEL(h->all->waiting, h);
     DL_DELETE(bin->hints, h);
+}
+
+void hints_add(struct hints *all, uint8_t db, struct slice name, struct delete_guard guard)
+{
+    struct server *server = all->worker->server;
+    struct hint *h;
+
+    if (!hints_cover(server, server_db(server, db), name))
+        return;
+    if ((h = hint_new(all, db, name, BYTES_MAX)) == NULL) {
+        hints_report_drop(all, "too many are waiting");
+        return;
+    }
+    h->guard = guard;
+    count_stored(h);
+    enlist(h);
+    all->has_progress = true;
+}
+
+bool hints_are_few(const struct hints *all)
+{
+    return all->bytes < BYTES_MAX / 8;
 }
 
 /* ---- sending ---- */
@@ -236,22 +255,28 @@ static bool has_room(const struct hints *all, const struct link *l, bool is_doub
            out_pending(&l->out) < option_live(all->worker->exec.options, cluster_link_buffer) / LINK_SHARE;
 }
 
+struct call_options hints_call_options(const struct worker *w, uint8_t db, bool was_late)
+{
+    return (struct call_options){.kind = PEER_REQUEST,
+                                 .dialect = PEER_RESP2,
+                                 .db = db,
+                                 .max_wait_ms =
+                                     (uint32_t)option_live(w->exec.options, cluster_forward_timeout),
+                                 .doubt_ms = was_late ? 0 : DOUBT_MS,
+                                 .probes = true,
+                                 .told = on_told};
+}
+
 static bool send(struct hint *h, uint16_t to, bool through)
 {
     struct worker *w = h->all->worker;
     struct slice words[2] = {slice_of(h->invalidates ? "invalidate" : "del"), name_of(h)};
-    struct call_options o = {.kind = PEER_REQUEST,
-                             .dialect = PEER_RESP2,
-                             .db = h->id[0],
-                             .guard = &h->guard,
-                             .max_wait_ms = (uint32_t)option_live(w->exec.options, cluster_forward_timeout),
-                             .doubt_ms = h->was_late ? 0 : DOUBT_MS,
-                             .through = through,
-                             .probes = true,
-                             .done = on_done,
-                             .told = on_told,
-                             .arg = h};
+    struct call_options o = hints_call_options(w, h->id[0], h->was_late);
 
+    o.guard = &h->guard;
+    o.through = through;
+    o.done = on_done;
+    o.arg = h;
     if (call_begin(w, to, &(struct request){.argv = words, .argc = 2}, &o) == NULL)
         return false;
     h->all->sent++;
@@ -377,7 +402,7 @@ static void settle_unconfirmed(struct hints *all)
         count_stored(h);
         enlist(h);
         if (all->lacks_unconfirmed)
-            report_drop(all, "too many were waiting for the standby");
+            hints_report_drop(all, "too many were waiting for the standby");
         all->lacks_unconfirmed = false;
     }
     all->lacks_unconfirmed = false;
@@ -431,12 +456,17 @@ static instant arrival(const struct exec *x, struct hints *all)
     return is_before(all->froze, arrived) && since(arrived, all->woke).ms < BACKLOG_MS ? all->froze : arrived;
 }
 
+static struct delete_guard guard_for_failure(const struct exec *x)
+{
+    return (struct delete_guard){.locks_after = arrival(x, x->worker->links->hints), .values_after = x->now};
+}
+
 static struct hint *hint_for_failure(const struct exec *x, int db, struct slice name, size_t bytes_max)
 {
-    struct hint *h = hint_new(x, db, name, bytes_max);
+    struct hint *h = hint_new(x->worker->links->hints, db, name, bytes_max);
 
     if (h != NULL) {
-        h->guard.locks_after = arrival(x, h->all);
+        h->guard = guard_for_failure(x);
         count_stored(h);
     }
     return h;
@@ -456,7 +486,7 @@ static void note_key(void *arg, struct slice name)
     if (!hints_cover(d->x->server, server_db(d->x->server, d->db), name))
         return;
     if ((h = hint_for_failure(d->x, d->db, name, BYTES_MAX)) == NULL) {
-        report_drop(d->x->worker->links->hints, "too many are waiting");
+        hints_report_drop(d->x->worker->links->hints, "too many are waiting");
         return;
     }
     h->invalidates = d->invalidates;
@@ -477,63 +507,106 @@ static void note_unconfirmed_key(void *arg, struct slice name)
 
     if (!hints_cover(x->server, db, name) || keys_holder(x->worker, db, name) != ROUTE_HERE)
         return;
-    if ((h = hint_new(x, d->db, name, BYTES_MAX / 2)) == NULL) {
+    if ((h = hint_new(all, d->db, name, BYTES_MAX / 2)) == NULL) {
         all->lacks_unconfirmed = true;
         return;
     }
     /* The next client may take the lock within the same millisecond. */
     h->guard.locks_after = after(x->guard != NULL ? x->guard->locks_after : x->now, (span){-1});
+    h->guard.values_after = x->now;
     h->invalidates = d->invalidates;
     h->term = x->worker->routes.term;
     DL_APPEND(all->unconfirmed, h);
 }
 
-typedef void key_visitor(void *failed_delete, struct slice name);
-
 /* Only the client's node keeps hints, because it knows when the request has arrived. */
-static bool visit_request(struct exec *x, int db, const struct command *c, const struct request *rq,
-                          key_visitor *visit)
+static bool keeps_hints(const struct exec *x)
+{
+    const struct routes *r = x->worker->routes.routes;
+
+    return x->asked == NULL && r != NULL && (!r->all_slots || routes_of_several(r));
+}
+
+/* A transaction cannot drop groups in a cluster. */
+static bool drops_groups(const struct exec *x, const struct command *c, const struct request *rq)
+{
+    return command_row(c, rq)->asks == ASK_ALL_AGREED && names_group(rq) &&
+           !(x->session->modes & SESSION_MULTI);
+}
+
+bool hints_note_in(struct exec *x, int db, const struct command *c, const struct request *rq)
 {
     struct failed_delete d = {.x = x, .db = db, .invalidates = c->handler == cmd_invalidate};
 
-    if (!request_deletes(c, rq) || x->asked != NULL || x->worker->routes.routes == NULL ||
-        (x->worker->routes.routes->all_slots && !routes_of_several(x->worker->routes.routes)))
+    if (!keeps_hints(x))
         return false;
-    d.is_quiet = (c->flags & CMD_QUIET) && !x->session->binary && memcache_noreply(rq);
-    keys_each(x, c, rq, visit, &d);
+    if (request_deletes(c, rq)) {
+        d.is_quiet = (c->flags & CMD_QUIET) && !x->session->binary && memcache_noreply(rq);
+        keys_each(x, c, rq, note_key, &d);
+    } else if (command_is_script(c)) {
+        hooks.script_deletes(x, c, rq, note_key, &d);
+    } else if (drops_groups(x, c, rq) && hints_cover(x->server, server_db(x->server, db), slice_of(""))) {
+        group_hints_note(x->worker->links->hints->groups, db, rq, guard_for_failure(x));
+        return true;
+    }
     return d.is_noted;
 }
 
+static bool note_unconfirmed(struct exec *x, int db, const struct command *c, const struct request *rq)
+{
+    struct failed_delete d = {.x = x, .db = db, .invalidates = c->handler == cmd_invalidate};
+
+    if (request_deletes(c, rq) && keeps_hints(x))
+        keys_each(x, c, rq, note_unconfirmed_key, &d);
+    return false;
+}
+
+typedef bool request_visitor(struct exec *x, int db, const struct command *c, const struct request *rq);
+
 static bool visit_deletes(struct exec *x, const struct command *c, const struct request *rq,
-                          key_visitor *visit)
+                          request_visitor *visit)
 {
     const struct transaction *t = x->session->transaction;
     bool is_noted = false;
 
     if (c->asks != ASK_BY_QUEUE && (t == NULL || !(x->session->modes & SESSION_MULTI)))
-        return visit_request(x, x->session->db, c, rq, visit);
+        return visit(x, x->session->db, c, rq);
     if (t == NULL || t->watched.len > 0 || t->expected != NULL)
         return false;
     if (c->asks != ASK_BY_QUEUE)
-        return visit_request(x, t->db, c, rq, visit);
+        return visit(x, t->db, c, rq);
     for (const struct queued *q = t->first; q != NULL && !t->spoilt; q = q->next)
-        is_noted |= visit_request(x, q->db, q->command, &q->request, visit);
+        is_noted |= visit(x, q->db, q->command, &q->request);
     return is_noted;
-}
-
-bool hints_note_in(struct exec *x, int db, const struct command *c, const struct request *rq)
-{
-    return visit_request(x, db, c, rq, note_key);
 }
 
 bool hints_note(struct exec *x, const struct command *c, const struct request *rq)
 {
-    return visit_deletes(x, c, rq, note_key);
+    return visit_deletes(x, c, rq, hints_note_in);
 }
 
 void hints_await_standby(struct exec *x, const struct command *c, const struct request *rq)
 {
-    (void)visit_deletes(x, c, rq, note_unconfirmed_key);
+    (void)visit_deletes(x, c, rq, note_unconfirmed);
+}
+
+void hints_script_executes(struct exec *x, const struct command *c, const struct request *rq)
+{
+    (void)note_unconfirmed(x, x->session->db, c, rq);
+}
+
+static void note_key_of_script(void *arg, struct slice name)
+{
+    const struct exec *x = arg;
+
+    hints_add(x->worker->links->hints, (uint8_t)x->session->db, name, guard_for_failure(x));
+}
+
+/* The client's node does not know these keys, so the script's node keeps the hints. */
+void hints_script_fails(struct exec *x, const struct command *c, const struct request *rq)
+{
+    if (request_deletes(c, rq))
+        keys_each(x, c, rq, note_key_of_script, x);
 }
 
 /* Most failed sets are fills after a miss, and there are many of them in an outage. They must not take the
@@ -567,8 +640,10 @@ struct hints *hints_new(struct worker *w)
 {
     struct hints *all = calloc(1, sizeof *all);
 
-    if (all == NULL)
+    if (all == NULL || (all->groups = group_hints_new(w, all)) == NULL) {
+        free(all);
         return NULL;
+    }
     all->worker = w;
     all->timer.fire = on_timer;
     return all;
@@ -579,6 +654,7 @@ void hints_free(struct hints **hints)
     struct hints *all = *hints;
 
     *hints = NULL;
+    group_hints_free(&all->groups);
     timers_cancel(&all->worker->timers, &all->timer);
     for (struct bin *bin = all->filled; bin != NULL; bin = bin->next) {
         for (struct hint *h; (h = bin->hints) != NULL;) {

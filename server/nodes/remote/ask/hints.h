@@ -11,11 +11,15 @@
  * 4. A new hint replaces a waiting one for the same key, but never one that is under way.
  * 5. Each worker keeps at most 16 MB of hints, in memory. It counts and logs those that it drops.
  * 6. A delete that this node has executed fails, too, if its term ends before the standby has confirmed it.
+ * 7. Hints only name keys. Those of a group are looked up (group_hints.h). A script is never run again, but
+ *    the deletes with which it begins get hints (script/lua/find_deletes.c), and so does one at which it
+ * fails.
  */
 #ifndef CORRAL_HINTS_H
 #define CORRAL_HINTS_H
 
 #include "server/core/command.h"
+#include "server/nodes/remote/link/call.h"
 
 struct hints;
 
@@ -39,8 +43,22 @@ bool hints_note(struct exec *x, const struct command *command, const struct requ
 bool hints_note_in(struct exec *x, int db, const struct command *command, const struct request *rq);
 /* Call it before a node with a standby executes a request or a whole transaction; see rule 6. */
 void hints_await_standby(struct exec *x, const struct command *command, const struct request *rq);
+/* The same for a command of a running script. */
+void hints_script_executes(struct exec *x, const struct command *command, const struct request *rq);
+/* Call it if a running script cannot reach the keys of a command. */
+void hints_script_fails(struct exec *x, const struct command *command, const struct request *rq);
 /* Deletes the old value after a memcached `set` has failed. The first attempt is an ordinary delete, which
  * the client's next request cannot overtake. */
 void hints_drop_old_value(struct exec *x, struct slice name);
+
+/* ---- for group_hints.c ---- */
+
+/* `db` is the client's number of the database. The hint is sent at the end of the turn. */
+void hints_add(struct hints *hints, uint8_t db, struct slice name, struct delete_guard guard);
+/* Returns true if most of the room for hints is free. */
+bool hints_are_few(const struct hints *hints);
+void hints_report_drop(struct hints *hints, const char *why);
+/* `was_late`: an earlier attempt was refused, so this one gets more time. */
+struct call_options hints_call_options(const struct worker *worker, uint8_t db, bool was_late);
 
 #endif

@@ -419,7 +419,7 @@ bool everywhere_ready(struct exec *x, const struct command *command, struct requ
         return flush_ready(x, *rq);
     if (command->asks == ASK_ALL_SCAN && !scan_begins(*rq))
         return scan_ready(x, rq);
-    if (command->asks == ASK_ALL_AGREED ? !everywhere_invalidate(x, *rq)
+    if (command->asks == ASK_ALL_AGREED ? !everywhere_invalidate(x, command, *rq)
                                         : !gathered(x, *rq, command->flags & CMD_WRITE))
         return false;
     g = gather_of(x);

@@ -40,7 +40,7 @@ void everywhere_end(struct exec *x, const struct command *command);
 
 /* Like everywhere_ready(), for commands with ASK_ALL_AGREED; invalidate_all.c has the rules. Returns false if
  * the request has to wait, or was answered with an error. */
-bool everywhere_invalidate(struct exec *x, const struct request *rq);
+bool everywhere_invalidate(struct exec *x, const struct command *command, const struct request *rq);
 /* Adds a part for each living member that has none yet. Returns false if this is impossible; the client's
  * connection is then closed. */
 bool everywhere_add(struct exec *x, struct gather *g);

@@ -19,6 +19,7 @@
 #include "server/core/state.h"
 #include "server/command/tags.h"
 #include "server/nodes/control/known_members.h"
+#include "server/nodes/remote/ask/hints.h"
 #include "server/nodes/remote/gather/everywhere.h"
 #include "server/nodes/remote/gather/gather.h"
 
@@ -95,7 +96,16 @@ static bool has_settled(struct exec *x, struct gather *g)
     return false;
 }
 
-bool everywhere_invalidate(struct exec *x, const struct request *rq)
+static bool has_failed_somewhere(const struct gather *g)
+{
+    for (uint32_t i = 0; i < g->parts_len; i++) {
+        if (ask_has_failed_there(g->parts[i]))
+            return true;
+    }
+    return g->lost;
+}
+
+bool everywhere_invalidate(struct exec *x, const struct command *command, const struct request *rq)
 {
     struct gather *g = gather_of(x);
     bool open;
@@ -115,5 +125,7 @@ bool everywhere_invalidate(struct exec *x, const struct request *rq)
     if (gather_waits(x, g, open))
         return false;
     g->lost = open;
+    if (has_failed_somewhere(g))
+        (void)hints_note(x, command, rq);
     return true;
 }
