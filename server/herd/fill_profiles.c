@@ -344,15 +344,15 @@ static uint32_t limited_by(uint32_t ms, uint32_t other_ms)
 
 /* One slow query must not stop clients from waiting for the next ones. So a shorter time counts for more. A
  * time that may include a wait must not make the next waits much longer. */
-static uint32_t average(uint32_t before, const struct fetching_value *v)
+static uint32_t average(uint32_t before, const struct fill_sample *sample)
 {
-    uint32_t took_ms = (uint32_t)v->took.ms, most = before + before / 4 + 1;
+    uint32_t took_ms = (uint32_t)sample->took.ms, most = before + before / 4 + 1;
 
     if (before == 0)
         return took_ms + (took_ms == 0);
     if (took_ms < before)
         return (limited_by(before, took_ms) + took_ms + 1) / 2;
-    if (v->unsure)
+    if (sample->unsure)
         return took_ms < most ? took_ms : most;
     return before + ((limited_by(took_ms, before) - before) >> TOOK_SHIFT);
 }
@@ -399,33 +399,34 @@ void fill_profiles_took(struct fill_profiles *h, struct prefix prefix, uint32_t 
 /* ---- values that follow a miss ---- */
 
 /* Learns from a value that a client has stored after a miss. */
-static void note_filled(struct fill_profiles *h, struct prefix prefix, const struct fetching_value *v)
+static void note_filled(struct fill_profiles *h, struct prefix prefix, const struct fill_sample *sample)
 {
     struct stripe *s;
     struct row *r = begin(h, prefix, &s);
     uint32_t before = atomic_load_explicit(&r->took_ms, memory_order_relaxed);
 
     /* The later values of a crowd say little, because many queries at once make the database slow. */
-    if (v->measures)
-        atomic_store_explicit(&r->took_ms, average(before, v), memory_order_relaxed);
-    if (v->answers > 0 && r->filled < FEW && atomic_load_explicit(&h->tries, memory_order_relaxed) < TRIES)
+    if (sample->measures)
+        atomic_store_explicit(&r->took_ms, average(before, sample), memory_order_relaxed);
+    if (sample->answers > 0 && r->filled < FEW &&
+        atomic_load_explicit(&h->tries, memory_order_relaxed) < TRIES)
         atomic_fetch_add_explicit(&h->tries, 1, memory_order_relaxed);
-    r->filled += v->answers;
-    r->tagged |= v->tagged;
-    if (v->gains || r->vain >= VAIN_SURE)
+    r->filled += sample->answers;
+    r->tagged |= sample->tagged;
+    if (sample->gains || r->vain >= VAIN_SURE)
         r->vain -= r->vain > 0;
-    if (v->looked_twice && r->twice < TWICE_MOST)
+    if (sample->looked_twice && r->twice < TWICE_MOST)
         r->twice += TWICE_STEP;
-    else if (v->strayed && r->twice > 0) /* the connection may have served another thread */
+    else if (sample->strayed && r->twice > 0) /* the connection may have served another thread */
         r->twice--;
     end(r, s);
 }
 
-void fill_profiles_filled(struct fill_profiles *h, struct prefix prefix, const struct fetching_value *v)
+void fill_profiles_filled(struct fill_profiles *h, struct prefix prefix, const struct fill_sample *sample)
 {
-    note_filled(h, prefix, v);
+    note_filled(h, prefix, sample);
     if (prefix.none)
-        note_filled(h, prefix_none(), v);
+        note_filled(h, prefix_none(), sample);
 }
 
 void fill_profiles_note_sign(struct fill_profiles *h, struct prefix prefix, const struct fetching_value *v,

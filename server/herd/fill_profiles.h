@@ -68,10 +68,24 @@ void fill_profiles_sent(struct fill_profiles *fill_profiles, struct prefix prefi
                         instant steady);
 /* Takes back so many of these misses, because their values will go to another node. */
 void fill_profiles_moved(struct fill_profiles *fill_profiles, struct prefix prefix, unsigned misses);
-/* Call this when the value of such a key has come. */
-struct fetching_value;
+/* What a loaded value shows about its kind. */
+struct fill_sample {
+    span took; /* the time since the first client was sent */
+    /* How many of the misses that count this value answers. All clients of a herd store their values at
+     * nearly the same time. If one comes later, its client has probably not asked for the key at all. */
+    unsigned answers;
+    bool teaches;      /* the load was chosen as a sample, or it was unusual */
+    bool tagged;       /* the value has tags */
+    bool looked_twice; /* the client that stored it has read the key twice */
+    bool strayed;      /* the client that stored it is not one that missed the key */
+    bool reread;       /* a connection that was loading the key has also waited for it, as in a pool */
+    bool first;        /* it is the first value of the load */
+    bool measures;     /* the same, and `took` says something about the kind */
+    bool gains;        /* it has paid to wait for this value */
+    bool unsure;       /* its client has probably waited, so `took` may be too long */
+};
 void fill_profiles_filled(struct fill_profiles *fill_profiles, struct prefix prefix,
-                          const struct fetching_value *value);
+                          const struct fill_sample *sample);
 /* Call this for each loaded value of a key with a rule. It takes no lock, and rarely writes. */
 void fill_profiles_note_sign(struct fill_profiles *fill_profiles, struct prefix prefix,
                              const struct fetching_value *value, instant steady);

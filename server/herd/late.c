@@ -41,7 +41,8 @@ static bool is_explained(const struct fetching *f, const struct fetching_by *by,
     if (is_shared && by->own != OWN_UNKNOWN &&
         since(uncounted_until, by->now).ms > by->longest.ms - by->most.ms && !is_presumed_deleted(f, by))
         return false;
-    return (v->fills && (!v->strayed || is_shared)) || (by->own == OWN_FRESH && !by->own_dropped);
+    return (load_cases[v->state].ends_fetch && (!v->sample.strayed || is_shared)) ||
+           (by->own == OWN_FRESH && !by->own_dropped);
 }
 
 /* Returns true if the value may come from a load that the node does not count, and that was overtaken. */
@@ -53,7 +54,7 @@ static bool is_doubtful(const struct exec *x, const struct key *key, const struc
     if (load.until.ms == 0 || is_explained(x->server->herd->fetching, by, v, is_shared, load.until))
         return false;
     /* Readers wait for this value, and its connection looks like a writer's. */
-    if (v->fills && by->waiting > 0 && by->own == OWN_NONE &&
+    if (load_cases[v->state].ends_fetch && by->waiting > 0 && by->own == OWN_NONE &&
         !pools_is_reader(x->server->herd->fetching->pools, by->client))
         return false;
     return load.is_deleted || fetching_was_dropped(by, load.drops);
@@ -103,23 +104,23 @@ static void learn(struct exec *x, const struct store_edit *edit, const struct kn
                   const struct fetching_value *v)
 {
     struct herd *h = x->server->herd;
-    struct advice_cause cause = {ADVICE_OLD_VALUES, (uint32_t)v->took.ms,
+    struct advice_cause cause = {ADVICE_OLD_VALUES, (uint32_t)v->sample.took.ms,
                                  (uint32_t)known_max_wait_ms(x, k->rule)};
 
-    if (v->old && !v->refused && k->fill_profile.filled)
+    if (v->state == LOAD_TOLERATED && k->fill_profile.filled)
         advice_note(&h->advice, herd_name(edit), cause);
-    cause.reason = v->blocked                                      ? ADVICE_CONNECTIONS
-                   : !fetching_fits(v->took.ms, cause.max_wait_ms) ? ADVICE_SLOW
-                                                                   : ADVICE_IN_VAIN;
+    cause.reason = v->crowd == CROWD_BLOCKED                              ? ADVICE_CONNECTIONS
+                   : !fetching_fits(v->sample.took.ms, cause.max_wait_ms) ? ADVICE_SLOW
+                                                                          : ADVICE_IN_VAIN;
     if (cause.reason == ADVICE_IN_VAIN && k->rule == NULL &&
         known_was_just_deleted(x, &edit->key, v->last_miss))
         cause.reason = ADVICE_DELETED;
-    if (v->herd && cause.max_wait_ms > 0 &&
+    if (v->crowd != CROWD_NONE && cause.max_wait_ms > 0 &&
         (cause.reason != ADVICE_IN_VAIN || (k->fill_profile.filled && k->fill_profile.in_vain)))
         advice_note(&h->advice, herd_name(edit), cause);
-    if (v->teaches)
-        fill_profiles_filled(h->fill_profiles, k->prefix, v);
-    if (v->strayed && x->asked == NULL)
+    if (v->sample.teaches)
+        fill_profiles_filled(h->fill_profiles, k->prefix, &v->sample);
+    if (v->sample.strayed && x->asked == NULL)
         x->session->is_pooled = true;
 }
 
@@ -127,24 +128,29 @@ static void learn(struct exec *x, const struct store_edit *edit, const struct kn
  */
 static void learn_pools(struct exec *x, const struct known *k, const struct fetching_value *v)
 {
-    if (v->surplus || (v->strayed && pools_is_reader(x->server->herd->fetching->pools, places_owner(x)) &&
-                       (v->teaches || !k->fill_profile.pooled)))
-        fill_profiles_strayed(x->server->herd->fill_profiles, k->prefix, v->surplus, x->steady);
+    bool is_surplus = v->state == LOAD_SURPLUS || v->state == LOAD_HIDES_WRITE;
+
+    if (is_surplus ||
+        (v->sample.strayed && pools_is_reader(x->server->herd->fetching->pools, places_owner(x)) &&
+         (v->sample.teaches || !k->fill_profile.pooled)))
+        fill_profiles_strayed(x->server->herd->fill_profiles, k->prefix, is_surplus, x->steady);
 }
 
 /* Records how long the fetch took, and returns it. `own` is NULL if the connection has not missed the key. */
 static uint32_t note_took(struct exec *x, const struct known *k, const struct fetching_value *v,
                           const struct miss *own)
 {
+    CHECK(own != NULL || load_cases[v->state].ends_fetch);
     bool exact = own != NULL && !own->several && !k->fill_profile.pooled;
-    uint32_t took = (uint32_t)(exact || !v->fills ? since(x->steady, own->at).ms : v->took.ms);
+    bool is_own = exact || !load_cases[v->state].ends_fetch;
+    uint32_t took = (uint32_t)(is_own ? since(x->steady, own->at).ms : v->sample.took.ms);
 
     counter_add(x->counters, herd_fills, 1);
     /* The later values of a herd are not measured from their own misses. */
-    if (exact ? v->teaches || !k->fill_profile.busy || took > k->fill_profile.slowest_ms
-              : v->teaches && (v->first || k->rule == NULL))
+    if (exact ? v->sample.teaches || !k->fill_profile.busy || took > k->fill_profile.slowest_ms
+              : v->sample.teaches && (v->sample.first || k->rule == NULL))
         fill_profiles_took(x->server->herd->fill_profiles, k->prefix, took, x->steady);
-    return exact || !v->fills ? took : (uint32_t)least(v->slowest.ms, option_live(x->options, lease_max_ms));
+    return is_own ? took : (uint32_t)least(v->slowest.ms, option_live(x->options, lease_max_ms));
 }
 
 static void accept_fill(struct exec *x, struct store_edit *edit, struct store_value *value,
@@ -157,14 +163,14 @@ static void accept_fill(struct exec *x, struct store_edit *edit, struct store_va
 
 /* The refused value may also be a new one, which its client has not loaded. So the value in the cache has to
  * go, and those that are being loaded are old, also with a lease. */
-static void refuse(struct exec *x, struct store_edit *edit, const struct fetching_value *v, bool own)
+static void refuse(struct exec *x, struct store_edit *edit, enum load_action action, bool own)
 {
-    bool drops = !v->late || !lease_is_out(edit);
+    bool drops = action == VALUE_DELETE || !lease_is_out(edit);
 
     herd_note_late(x, herd_name(edit));
-    if (v->harmless && !v->late && edit->found)
+    if (action == VALUE_IGNORE)
         return;
-    if (!v->late && !own)
+    if (action == VALUE_DELETE && !own)
         fetching_changed(x->server->herd->fetching, edit->key.hash);
     if (drops && edit->found)
         store_edit_drop(edit);
@@ -178,8 +184,9 @@ static void refuse(struct exec *x, struct store_edit *edit, const struct fetchin
 static bool may_be_loaded(const struct fetching *f, const struct fetching_by *by,
                           const struct fetching_value *v)
 {
-    return v->fills && (!v->strayed || v->reread || by->pooled ||
-                        (by->own == OWN_UNKNOWN ? v->spare > 0 : pools_is_reader(f->pools, by->client)));
+    return load_cases[v->state].ends_fetch &&
+           (!v->sample.strayed || v->sample.reread || by->pooled ||
+            (by->own == OWN_UNKNOWN ? v->spare > 0 : pools_is_reader(f->pools, by->client)));
 }
 
 enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, struct store_value *value,
@@ -190,6 +197,7 @@ enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, str
     struct fetching_by by;
     struct miss miss;
     struct known k;
+    enum load_action action;
     bool own, accepts, is_shared;
 
     if (!protect_has_rule(x, herd_name(edit)) &&
@@ -209,18 +217,26 @@ enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, str
     is_shared = by.pooled || pools_marks(h->fetching->pools, by.client) != 0;
     v = fetching_stored(h->fetching, &by, value != NULL ? value->head : (struct slice){0});
     /* A conditional store may take a lock or start a counter, so a mere doubt must not refuse it. */
-    if (how == PROTECT_WHOLE && (k.rule != NULL || !by.limited))
-        v.refused |= is_doubtful(x, &edit->key, &by, &v, is_shared);
-    v.refused &= !(how == PROTECT_PART && k.rule == NULL);
+    if (how == PROTECT_WHOLE && (k.rule != NULL || !by.limited) &&
+        is_doubtful(x, &edit->key, &by, &v, is_shared))
+        v.state = load_cases[v.state].if_forgotten;
+    if (how == PROTECT_PART && k.rule == NULL && v.state == LOAD_STALE)
+        v.state = LOAD_TOLERATED;
+    CHECK(k.rule != NULL || (!v.late && v.state != LOAD_SUPERSEDED && v.state != LOAD_SURPLUS));
     if (k.rule != NULL) {
         v.late |= protect_was_missed_elsewhere(x) ||
                   (own && miss.moved != misses_moved(x->worker, herd_name(edit)));
         learn_pools(x, &k, &v);
     }
-    if (v.fills)
+    if (load_cases[v.state].ends_fetch)
         learn(x, edit, &k, &v);
-    accepts = (is_there && !v.hides_write) || (!v.late && !v.refused);
-    if (own || v.fills) {
+    action = load_decide(v.state,
+                         is_there      ? CACHED_SAME
+                         : edit->found ? CACHED_OTHER
+                                       : CACHED_NOTHING,
+                         v.late);
+    accepts = action == VALUE_STORE;
+    if (own || load_cases[v.state].ends_fetch) {
         uint32_t took = note_took(x, &k, &v, own ? &miss : NULL);
 
         if (k.rule != NULL && k.rule->fetches > 0)
@@ -231,25 +247,26 @@ enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, str
         if (k.rule != NULL && accepts && !is_there && !own)
             fetching_changed(h->fetching, by.key);
     }
-    if (v.old && !v.refused && by.limited)
+    if (v.state == LOAD_TOLERATED && by.limited)
         store_edit_deleted(edit); /* so the value lives only briefly, see groups/age_limits.h */
     /* In a pool, a reload of single fields looks like a write, and could undo a real one. */
     if (accepts && how != PROTECT_CONDITIONAL &&
-        !(by.partial && k.rule != NULL && (is_shared || v.reread || v.strayed)) &&
+        !(by.partial && k.rule != NULL && (is_shared || v.sample.reread || v.sample.strayed)) &&
         !(edit->found && state_exists(edit->state)) && may_be_loaded(h->fetching, &by, &v))
         v.spare += reload_choose(x, &edit->key, &k, &by, &v);
     /* Except in a pool, the holder of a lock has missed the key twice over this connection. */
     if (own && !miss.several &&
         (!is_shared || (pools_marks(h->fetching->pools, by.client) & POOLS_MULTIPLEXED)))
         v.spare = 0;
-    if (k.rule != NULL && v.fills)
+    if (k.rule != NULL && load_cases[v.state].ends_fetch)
         fill_profiles_note_sign(h->fill_profiles, k.prefix, &v, by.now);
     if (accepts)
         return PROTECT_IN_TIME;
-    if (v.old && (by.lock == OWN_LOCK_EXCLUDES || (by.lock == OWN_LOCK_REREADS && v.spare > 2)))
+    if (load_cases[v.state].is_old &&
+        (by.lock == OWN_LOCK_EXCLUDES || (by.lock == OWN_LOCK_REREADS && v.spare > 2)))
         advice_note(&h->advice, herd_name(edit), (struct advice_cause){.reason = ADVICE_LOCK});
-    refuse(x, edit, &v, own);
-    return v.late ? PROTECT_LATE : PROTECT_LATE_UNSAID;
+    refuse(x, edit, action, own);
+    return action == VALUE_REJECT ? PROTECT_LATE : PROTECT_LATE_UNSAID;
 }
 
 /* The old value is not served for longer than it would have been without the delete. */

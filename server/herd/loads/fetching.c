@@ -139,6 +139,7 @@ static uint16_t flushes_of(struct fetching *f)
 
 static void remove_at(struct row *r, unsigned i)
 {
+    CHECK(i < r->len);
     r->len--;
     memmove(&r->sent[i], &r->sent[i + 1], (r->len - i) * sizeof *r->sent);
 }
@@ -218,6 +219,7 @@ static struct row *find(struct fetching *f, const struct fetching_by *by)
 
     if (r == NULL)
         return NULL;
+    CHECK(r->len <= ROW_SENT && (r->len > 0 || r->more == 0));
     forget_lost(f, r, by);
     stale_catch_up(r, by, flushes_of(f));
     return end_if_quiet(f, r) ? NULL : r;
@@ -664,31 +666,32 @@ static bool was_sent_twice(const struct row *r, int own)
  */
 static void measure(struct row *r, const struct fetching_by *by, bool twice, struct fetching_value *v)
 {
+    struct fill_sample *s = &v->sample;
     bool crowd = r->misses && by->waiting >= CROWD, is_exception = r->slow_ms > 0;
     bool was_stuck = pools_was_stuck(&r->pool, by);
     unsigned answers = crowd ? r->owed : twice ? 2 : 1;
 
     if (r->misses) {
         r->came_ms = (uint32_t)by->now.ms;
-        v->looked_twice = twice && (r->asked_again || row_fetches(r) == 2);
+        s->looked_twice = twice && (r->asked_again || row_fetches(r) == 2);
         if (was_stuck)
-            v->took.ms /= 2; /* or else the next herd would block its pool for twice as long */
-        v->unsure = was_stuck || pools_has_queued(&r->pool, by) || (twice && r->asked_again);
+            s->took.ms /= 2; /* or else the next herd would block its pool for twice as long */
+        s->unsure = was_stuck || pools_has_queued(&r->pool, by) || (twice && r->asked_again);
         /* The value of a mixed key may answer a much earlier miss. */
-        v->first = !(r->stale.mixed && r->stale.copies);
-        v->measures = v->first && !is_exception;
-        v->gains = by->waiting > 0 && (!r->in_vain || (crowd && !v->unsure));
-        is_exception = (is_exception || r->in_vain) && !v->unsure && v->took.ms > by->brief.ms;
-        r->slow_ms = !is_exception ? 0 : v->took.ms < NO_VALUE_MS ? (uint16_t)v->took.ms : NO_VALUE_MS;
+        s->first = !(r->stale.mixed && r->stale.copies);
+        s->measures = s->first && !is_exception;
+        s->gains = by->waiting > 0 && (!r->in_vain || (crowd && !s->unsure));
+        is_exception = (is_exception || r->in_vain) && !s->unsure && s->took.ms > by->brief.ms;
+        r->slow_ms = !is_exception ? 0 : s->took.ms < NO_VALUE_MS ? (uint16_t)s->took.ms : NO_VALUE_MS;
     }
-    if (v->old || (uint32_t)by->now.ms - r->came_ms <= by->late.ms)
-        v->answers = answers < r->owed ? answers : r->owed;
-    r->owed = (r->owed - v->answers) & 7;
-    v->teaches = r->teaches || v->answers > 0 || r->in_vain || r->asked_again || v->gains;
-    v->blocked = r->blocked;
-    v->herd = r->values < VALUES_MOST && ++r->values >= by->first + 2;
-    if (v->herd)
+    if (load_cases[v->state].is_old || (uint32_t)by->now.ms - r->came_ms <= by->late.ms)
+        s->answers = answers < r->owed ? answers : r->owed;
+    r->owed = (r->owed - s->answers) & 7;
+    s->teaches = r->teaches || s->answers > 0 || r->in_vain || r->asked_again || s->gains;
+    if (r->values < VALUES_MOST && ++r->values >= by->first + 2) {
+        v->crowd = r->blocked ? CROWD_BLOCKED : CROWD_LOADED;
         r->values = VALUES_MOST;
+    }
 }
 
 /* Returns true if the value may be a stale one whose miss is forgotten. Then it is no sign of a pool. */
@@ -713,9 +716,10 @@ static enum lock_sign sign_of(const struct fetching *f, const struct row *r, con
     if (!is_shared && by->missed_twice && !v->late && v->spare > 0 && !r->refreshes && !by->replaces)
         return SIGN_REREAD;
     /* By Little's law, this product would be about one load time if all these fetches were running. */
-    if (v->old && v->spare > 2 && (int64_t)v->spare * row_age(r->came_ms, by->now) > v->slowest.ms * 3 / 2)
+    if (load_cases[v->state].is_old && v->spare > 2 &&
+        (int64_t)v->spare * row_age(r->came_ms, by->now) > v->slowest.ms * 3 / 2)
         return SIGN_SERIAL_VALUE;
-    if (v->old || v->late)
+    if (load_cases[v->state].is_old || v->late)
         return is_shared || v->late ? SIGN_OLD_VALUE : SIGN_NONE;
     if (r->lock_passed || r->written_off) /* the number of fetches is not that of this load */
         return SIGN_NONE;
@@ -731,28 +735,27 @@ struct fetching_value fetching_stored(struct fetching *f, const struct fetching_
     struct fetching_value v = stale_judge(f->pools, r, by, value);
     int own;
 
-    if (!v.fills)
+    if (!load_cases[v.state].ends_fetch)
         return v;
-    if (v.strayed && !may_be_forgotten(f, by))
+    CHECK(r != NULL && row_fetches(r) > 0);
+    if (v.sample.strayed && !may_be_forgotten(f, by))
         pools_mark(f->pools, by->client, POOLS_STRAYED);
     own = row_find_sent(r, by->client);
-    v.took.ms = row_age(r->missed_ms, by->now);
+    v.sample.took.ms = row_age(r->missed_ms, by->now);
     v.last_miss = r->last_miss;
     v.spare = row_fetches(r) - 1;
-    v.tagged = by->tagged;
-    v.reread = r->asked_again;
+    v.sample.tagged = by->tagged;
+    v.sample.reread = r->asked_again;
     v.sign = sign_of(f, r, by, &v);
-    if (v.sign == SIGN_SECOND_VALUE && (r->lock_passed || r->written_off) && value.data != NULL) {
-        v.refused = true; /* there was no lock after all */
-        v.harmless = false;
-    }
+    if (v.sign == SIGN_SECOND_VALUE && (r->lock_passed || r->written_off) && value.data != NULL)
+        v.state = v.state == LOAD_FRESH ? LOAD_AMBIGUOUS : LOAD_STALE; /* there was no lock after all */
     measure(r, by,
             was_sent_twice(r, own) &&
                 (r->asked_again || (r->stale.old == 0 && pools_marks(f->pools, by->client) == 0)),
             &v);
     /* If a stale set is refused while a later load is running, the readers go on waiting for that load. */
-    r->misses &= v.late && v.refused && !r->stale.refuses && r->sent[r->len - 1].fresh && !by->pooled &&
-                 pools_marks(f->pools, by->client) == 0;
+    r->misses &= v.late && load_is_refused(v.state) && !r->stale.refuses && r->sent[r->len - 1].fresh &&
+                 !by->pooled && pools_marks(f->pools, by->client) == 0;
     r->refreshes = false;
     r->answered = true;
     if (v.sign == SIGN_SECOND_VALUE)

@@ -23,8 +23,9 @@
 
 #include "protocol/bytes.h"
 #include "server/base/clock.h"
+#include "server/herd/fill_profiles.h"
 #include "server/herd/loads/forgotten.h"
-#include "server/herd/loads/own_lock.h"
+#include "server/herd/loads/load_state.h"
 #include "server/herd/loads/pools.h"
 #include "server/herd/loads/recent_keys.h"
 
@@ -184,32 +185,16 @@ bool fetching_is_loaded(struct fetching *fetching, const struct fetching_by *by)
 bool fetching_may_be_old(struct fetching *fetching, const struct fetching_by *by);
 
 struct fetching_value {
-    bool fills; /* the value ends a fetch */
-    /* How many of the misses that count this value answers. All clients of a herd store their values at
-     * nearly the same time. If one comes later, its client has probably not asked for the key at all. */
-    unsigned answers;
-    bool teaches; /* the load is a sample, or it was unusual */
-    bool tagged;  /* see fetching_by */
-    bool old;     /* the value may be older than a delete */
-    bool refused; /* the value must not be stored, because it may be an old copy */
-    bool late;    /* the same, and its connection has only missed the key before the change */
-    bool
-        harmless; /* if it is refused, the value in the cache may stay, because it comes from the same herd */
-    bool hides_write;  /* a surplus value, and the writer's may have been replaced already */
-    bool surplus;      /* there are more values than misses, so one of them was a writer's */
-    bool looked_twice; /* the client that stored it has read the key twice */
-    bool strayed;      /* the client that stored it is not one that missed the key */
-    bool first;        /* it is the first value of the load */
-    bool measures;     /* the same, and `took` says something about the kind */
-    bool gains;        /* it has paid to wait for this value */
-    bool unsure;       /* its client has probably waited, so `took` may be too long */
-    bool herd;         /* too many clients have loaded the key; true for one value of a load */
-    bool blocked;      /* some of them could not wait because of their connections */
-    bool reread;       /* a connection that was loading the key has also waited for it, as in a pool */
+    enum load_state state;
+    bool late; /* whatever the state of the load, this connection has only missed the key before a change */
+    /* The rest is only set if the value ends a fetch. */
+    struct fill_sample sample;
+    /* One value of a load reports that too many clients have loaded the key, and if their connections have
+     * kept them from waiting. */
+    enum { CROWD_NONE, CROWD_LOADED, CROWD_BLOCKED } crowd;
     enum lock_sign sign;
     unsigned spare; /* how many other fetches are under way */
     instant last_miss;
-    span took;    /* the time since the first of them was sent */
     span slowest; /* how long the slowest recent load of this key took until its first value */
 };
 /* Call this when a client stores a value. `value` has no data if it is unknown. */

@@ -41,8 +41,8 @@ bool reload_choose(struct exec *x, const struct key *key, const struct known *k,
         return false;
     if ((k->rule != NULL || v->spare > 0) && !reload_was_sent(x))
         recent_keys_note(&h->filled, key->hash, by->now);
-    if (by->waiting == 0 ||
-        !waiters_choose_last(h->waiters, key->hash, key->db, v->last_miss.ms + v->took.ms / BURST_PART + 1))
+    if (by->waiting == 0 || !waiters_choose_last(h->waiters, key->hash, key->db,
+                                                 v->last_miss.ms + v->sample.took.ms / BURST_PART + 1))
         return false;
     recent_keys_note(&h->filled, filler_of(x, key, k), by->now);
     return true;

@@ -229,6 +229,17 @@ static void note_refusal(struct stale_guard *g, const struct fetching_by *by)
         g->doubts++;
 }
 
+/* Returns the state of a load that may have begun before a delete. `is_mixed` is about its connection. */
+static enum load_state judge_old(const struct stale_guard *g, const struct fetching_by *by, unsigned marks,
+                                 bool is_mixed)
+{
+    if (!(g->copies || is_mixed) || (g->mixed && by->limited))
+        return LOAD_TOLERATED;
+    if (is_mixed && (marks & POOLS_MULTIPLEXED) && !g->guessed && !g->strayed && !by->own_dropped)
+        return LOAD_SUPERSEDED;
+    return by->pooled && g->addresses.has_new_value ? LOAD_SUPERSEDED : LOAD_STALE;
+}
+
 /* Judges a value that ends a fetch. */
 static struct fetching_value judge_fill(struct pools *p, struct row *r, const struct fetching_by *by,
                                         struct slice value)
@@ -236,44 +247,38 @@ static struct fetching_value judge_fill(struct pools *p, struct row *r, const st
     struct stale_guard *g = &r->stale;
     int own = row_find_sent(r, by->client);
     unsigned marks = pools_marks(p, by->client);
-    bool is_fresh, is_mixed, has_new_address = addresses_stored(&g->addresses, by->address);
-    struct fetching_value v = {.fills = true};
+    bool hides_thread = by->own != OWN_UNKNOWN && may_be_pooled(g, by, marks);
+    bool is_fresh, is_mixed, is_proven, has_new_address = addresses_stored(&g->addresses, by->address);
+    struct fetching_value v = {.state = LOAD_FRESH};
 
     note_took(r, by);
-    v.strayed = by->own == OWN_NONE ? own < 0 || !r->sent[own].fresh : by->own == OWN_UNKNOWN && own < 0;
-    v.strayed |= by->own == OWN_OLD && r->lock_passed && !r->answered; /* not the lock's holder */
+    v.sample.strayed =
+        by->own == OWN_NONE ? own < 0 || !r->sent[own].fresh : by->own == OWN_UNKNOWN && own < 0;
+    v.sample.strayed |= by->own == OWN_OLD && r->lock_passed && !r->answered; /* not the lock's holder */
     /* In a pool, the miss of this connection was probably another thread's. So only the key counts. */
     is_mixed = by->own == OWN_MIXED && !by->pooled && judge_mixed(r, by, marks);
     is_fresh = own >= 0 && take_sent(p, r, by, own);
     if (by->own != OWN_UNKNOWN && by->own != OWN_NONE && !by->own_dropped)
         is_fresh = by->own != OWN_OLD && !is_mixed;
 
+    is_proven = by->trusts && ((is_fresh && !hides_thread) || (has_new_address && !is_mixed));
     if (is_from_lock_holder(r, by, marks))
         g->guessed = true;
-    else if (has_new_address && by->trusts && !is_mixed)
-        v.old = false;
-    else if (!is_fresh || !by->trusts || (by->own != OWN_UNKNOWN && may_be_pooled(g, by, marks)))
-        v.old = (is_mixed && g->old == 0) || judge_by_key(g, value);
-    v.late = by->own == OWN_OLD && (v.old || !by->pooled);
+    else if (!is_proven && ((is_mixed && g->old == 0) || judge_by_key(g, value)))
+        v.state = judge_old(g, by, marks, is_mixed);
+    v.late = by->own == OWN_OLD && (!by->pooled || v.state == LOAD_TOLERATED || v.state == LOAD_STALE);
     if (by->own == OWN_FRESH && marks == 0 && !by->pooled)
         v.late = compare_times(g, by);
-    v.refused = v.old && (g->copies || is_mixed) && !(g->mixed && by->limited);
-    v.harmless = v.refused && is_mixed && (marks & POOLS_MULTIPLEXED) && !g->guessed && !g->strayed &&
-                 !by->own_dropped;
-    if (v.refused && by->pooled && g->addresses.has_new_value) {
-        v.harmless = true;
-        v.late = false;
-    }
     v.slowest.ms = g->took_ms;
 
-    if (v.refused && g->mixed && by->own != OWN_UNKNOWN && may_be_pooled(g, by, marks))
+    if (load_is_refused(v.state) && g->mixed && hides_thread)
         note_refusal(g, by);
-    g->refuses &= v.refused;
+    g->refuses &= load_is_refused(v.state);
     g->replaced |= by->replaces && g->storer != 0;
-    g->strayed |= v.strayed;
+    g->strayed |= v.sample.strayed;
     g->reload_differs |= r->reloads && by->replaces;
     g->unsure |= by->own != OWN_UNKNOWN && (value.data != NULL || g->reload_differs) &&
-                 (v.strayed || serves_many(marks, by));
+                 (v.sample.strayed || serves_many(marks, by));
     g->storer = pools_client(by->client);
     return v;
 }
@@ -295,23 +300,22 @@ static bool is_independent(const struct row *r, const struct fetching_by *by)
 struct fetching_value stale_judge(struct pools *p, struct row *r, const struct fetching_by *by,
                                   struct slice value)
 {
-    struct fetching_value v = {.late = by->own == OWN_OLD,
-                               .refused = by->own == OWN_MIXED && by->old_age.ms < by->most.ms};
+    bool is_mixed = by->own == OWN_MIXED && by->old_age.ms < by->most.ms;
+    struct fetching_value v = {.state = is_mixed ? LOAD_UNCOUNTED : LOAD_NONE, .late = by->own == OWN_OLD};
 
     if (r == NULL)
         return v;
     if (by->clears && row_fetches(r) > 0) { /* its own DEL does not make the fetch old */
         r->stale.old = (uint16_t)(r->stale.old - (r->stale.old > 0));
         note_took(r, by);
-        return (struct fetching_value){.fills = true, .slowest = {r->stale.took_ms}};
+        return (struct fetching_value){.state = LOAD_FRESH, .slowest = {r->stale.took_ms}};
     }
     if (is_independent(r, by))
         return v;
     if (row_fetches(r) > 0)
         return judge_fill(p, r, by, value);
     if (by->own != OWN_UNKNOWN && !by->partial && is_surplus(p, r, by)) {
-        v.surplus = v.refused = true;
-        v.hides_write = r->stale.replaced;
+        v.state = r->stale.replaced ? LOAD_HIDES_WRITE : LOAD_SURPLUS;
         r->stale.unsure = false;
     }
     return v;

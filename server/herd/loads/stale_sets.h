@@ -74,7 +74,7 @@ void stale_catch_up(struct row *row, const struct fetching_by *by, uint16_t flus
 void stale_missed(struct row *row, const struct fetching_by *by);
 void stale_deleted(struct row *row, const struct fetching_by *by);
 
-/* Judges a value. If the result `fills`, the caller removes a fetch. `row` is NULL if there is none. */
+/* Judges a value. If it ends a fetch, the caller removes one. `row` is NULL if there is none. */
 struct fetching_value stale_judge(struct pools *pools, struct row *row, const struct fetching_by *by,
                                   struct slice value);
 

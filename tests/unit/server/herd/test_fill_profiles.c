@@ -46,7 +46,7 @@ static void misses(const char *name, unsigned times)
     }
 }
 
-static void fills_with(const char *name, struct fetching_value value)
+static void fills_with(const char *name, struct fill_sample value)
 {
     value.answers = 1;
     fill_profiles_filled(fill_profiles, prefix(name), &value);
@@ -55,7 +55,7 @@ static void fills_with(const char *name, struct fetching_value value)
 static void fills(const char *name, unsigned times)
 {
     while (times-- > 0)
-        fills_with(name, (struct fetching_value){.took = {40}, .strayed = true, .measures = true});
+        fills_with(name, (struct fill_sample){.took = {40}, .strayed = true, .measures = true});
 }
 
 static void kinds_are_filled_if_values_follow_their_misses(void **state)
@@ -91,17 +91,17 @@ static void only_the_first_value_counts_as_the_time_of_a_fetch(void **state)
     (void)state;
     fills("page:1", 1);
     for (unsigned i = 0; i < 100; i++)
-        fills_with("page:1", (struct fetching_value){.took = {900}});
+        fills_with("page:1", (struct fill_sample){.took = {900}});
     assert_int_equal(fill_profile("page:2").took_ms, 40);
 }
 
 static void one_slow_query_is_soon_forgotten(void **state)
 {
     (void)state;
-    fills_with("page:1", (struct fetching_value){.took = {700}, .measures = true});
+    fills_with("page:1", (struct fill_sample){.took = {700}, .measures = true});
     fills("page:1", 2);
     assert_in_range(fill_profile("page:2").took_ms, 40, 250);
-    fills_with("page:1", (struct fetching_value){.took = {2000}, .measures = true});
+    fills_with("page:1", (struct fill_sample){.took = {2000}, .measures = true});
     assert_true(fill_profile("page:2").took_ms < 400);
 }
 
@@ -110,7 +110,7 @@ static void a_time_that_may_include_a_wait_counts_little(void **state)
 {
     (void)state;
     fills("page:1", 3);
-    fills_with("page:1", (struct fetching_value){.took = {900}, .measures = true, .unsure = true});
+    fills_with("page:1", (struct fill_sample){.took = {900}, .measures = true, .unsure = true});
     assert_in_range(fill_profile("page:2").took_ms, 40, 51);
 }
 
@@ -192,7 +192,7 @@ static void clients_that_wait_in_vain_stop_waiting(void **state)
     fills("page:1", 5);
     waits_in_vain("page:1", 3);
     assert_false(fill_profile("page:1").in_vain);
-    fills_with("page:1", (struct fetching_value){.took = {40}, .measures = true, .gains = true});
+    fills_with("page:1", (struct fill_sample){.took = {40}, .measures = true, .gains = true});
     waits_in_vain("page:1", 1);
     assert_false(fill_profile("page:1").in_vain); /* a wait that was of use makes up for one */
     waits_in_vain("page:1", 1);
@@ -206,7 +206,7 @@ static void clients_that_wait_in_vain_stop_waiting(void **state)
 /* Some programs miss a key, lock it, and read it again before they load it. */
 static void clients_that_look_twice_do_not_wait_for_themselves(void **state)
 {
-    struct fetching_value value = {.took = {400}, .looked_twice = true};
+    struct fill_sample value = {.took = {400}, .looked_twice = true};
 
     (void)state;
     fills("page:1", 5);

@@ -58,7 +58,7 @@ static struct fetching_value stores(uint64_t client, uint32_t value)
 
 static bool is_new(uint64_t client, uint32_t value)
 {
-    return !stores(client, value).old;
+    return !load_cases[stores(client, value).state].is_old;
 }
 
 static void deletes(uint64_t client)
@@ -86,8 +86,9 @@ static void one_client_loads_a_key_and_the_others_wait(void **state)
         assert_int_equal(misses(client), FETCH_WAIT);
     later(30);
     v = stores(99, 5);
-    assert_true(v.fills && v.strayed && v.measures && v.answers && !v.old && !v.unsure);
-    assert_int_equal(v.took.ms, 50);
+    assert_true(load_cases[v.state].ends_fetch && v.sample.strayed && v.sample.measures && v.sample.answers &&
+                !load_cases[v.state].is_old && !v.sample.unsure);
+    assert_int_equal(v.sample.took.ms, 50);
     assert_false(fetching_knows(fetching, by.key));
 }
 
@@ -113,7 +114,7 @@ static void a_miss_with_an_earlier_time_does_not_undo_a_delete(void **state)
     later(-1);
     answer = misses(3);
     later(10);
-    assert_true(stores(1, 5).refused);
+    assert_true(load_is_refused(stores(1, 5).state));
     assert_int_equal(answer, FETCH_WAIT);
 }
 
@@ -155,11 +156,11 @@ static void only_the_first_value_is_the_one_that_others_wait_for(void **state)
     misses(1);
     misses(2);
     later(50);
-    assert_true(stores(1, 5).measures);
-    assert_false(stores(2, 5).measures);
+    assert_true(stores(1, 5).sample.measures);
+    assert_false(stores(2, 5).sample.measures);
     misses(1);
     later(50);
-    assert_true(stores(1, 5).measures);
+    assert_true(stores(1, 5).sample.measures);
 }
 
 /* A program asks for its next order again and again, and another one stores an order now and then. Only one
@@ -171,11 +172,11 @@ static void a_value_that_comes_much_later_than_the_first_answers_no_miss(void **
     for (uint64_t client = 1; client <= 3; client++)
         misses(client);
     later(50);
-    assert_true(stores(9, 5).answers);
+    assert_true(stores(9, 5).sample.answers);
     later(90);
-    assert_true(stores(9, 6).answers);
+    assert_true(stores(9, 6).sample.answers);
     later(20);
-    assert_false(stores(9, 7).answers);
+    assert_false(stores(9, 7).sample.answers);
 }
 
 /* Otherwise, the node would learn that clients do not store such keys, and let the next herd through. */
@@ -190,7 +191,7 @@ static void a_value_answers_its_miss_although_a_delete_came_between(void **state
     deletes(9);
     later(20);
     for (uint64_t client = 1; client <= 3; client++)
-        assert_int_equal(stores(client, 5).answers, 1);
+        assert_int_equal(stores(client, 5).sample.answers, 1);
 }
 
 /* Some programs read a key twice before they load it. But if the same connection asks again and again, it
@@ -219,7 +220,7 @@ static void a_client_that_has_waited_for_itself_is_noticed(void **state)
     assert_int_equal(misses(1), FETCH_SENT);
     by.waits = false;
     later(20);
-    assert_true(stores(1, 5).looked_twice);
+    assert_true(stores(1, 5).sample.looked_twice);
     by.looks_twice = true;
     misses(1);
     assert_int_equal(misses(1), FETCH_AGAIN);
@@ -305,15 +306,15 @@ static void an_unclear_value_of_a_limited_key_is_stored(void **state)
     by.limited = true;
     misses(1);
     deletes(2);
-    assert_true(stores(1, 50).refused);
+    assert_true(load_is_refused(stores(1, 50).state));
     misses(1);
     later(20);
     deletes(2);
     assert_int_equal(asks(3, false), FETCH_SENT);
     v = stores(5, 51);
-    assert_true(v.old && !v.refused);
+    assert_true(load_cases[v.state].is_old && !load_is_refused(v.state));
     by.limited = false;
-    assert_true(stores(5, 52).refused);
+    assert_true(load_is_refused(stores(5, 52).state));
 }
 
 static void lost_fetches_are_forgotten(void **state)
@@ -373,7 +374,7 @@ static void a_pool_without_a_free_connection_is_noticed(void **state)
         assert_int_equal(misses(client), FETCH_SENT);
     for (uint64_t client = 1; client <= 5; client++) /* the last one belongs to another program */
         assert_int_equal(pools_trait_of(fetching->pools, client, by.now) == TRAIT_SMALL_POOL, client <= 4);
-    assert_true(stores(1, 5).unsure);
+    assert_true(stores(1, 5).sample.unsure);
     later(60 * 60 * 1000);
     assert_int_equal(pools_trait_of(fetching->pools, 1, by.now), TRAIT_ORDINARY);
 }
@@ -426,8 +427,8 @@ static void a_value_that_a_crowd_gets_answers_all_misses(void **state)
     for (uint64_t client = 1; client <= 3; client++)
         misses(client);
     by.waiting = 500;
-    assert_int_equal(stores(1, 5).answers, 3);
-    assert_int_equal(stores(2, 5).answers, 0);
+    assert_int_equal(stores(1, 5).sample.answers, 3);
+    assert_int_equal(stores(2, 5).sample.answers, 0);
 }
 
 /* MediaWiki reads the key of a page twice before it parses the page. */
@@ -440,8 +441,8 @@ static void a_second_look_is_noticed_without_a_wait(void **state)
     misses(1);
     misses(1);
     v = stores(1, 5);
-    assert_true(v.looked_twice);
-    assert_int_equal(v.answers, 2);
+    assert_true(v.sample.looked_twice);
+    assert_int_equal(v.sample.answers, 2);
 }
 
 static void only_an_ordinary_value_is_stored_simply(void **state)
@@ -527,15 +528,15 @@ static void a_value_is_refused_if_its_group_was_dropped_since_the_miss(void **st
     by.drops = 5;
     misses(2);
     by.dropped = 4; /* before both misses */
-    assert_false(stores(3, 5).refused);
+    assert_false(load_is_refused(stores(3, 5).state));
     by.dropped = 5; /* between them */
-    assert_false(stores(1, 6).refused);
+    assert_false(load_is_refused(stores(1, 6).state));
     misses(1);
     by.drops = by.dropped = 6;
-    assert_true(stores(2, 7).refused);
+    assert_true(load_is_refused(stores(2, 7).state));
     assert_false(fetching_knows(fetching, by.key));
     misses(1);
-    assert_false(stores(1, 8).refused);
+    assert_false(load_is_refused(stores(1, 8).state));
 }
 
 /* Otherwise, all values would be refused as long as clients miss and delete the key. */
@@ -548,10 +549,10 @@ static void new_fetches_and_deletes_do_not_prolong_an_invalidation(void **state)
     by.drops = by.dropped = 5;
     for (uint64_t client = 2; client < 8; client++)
         asks(client, false);
-    assert_true(stores(8, 7).refused);
+    assert_true(load_is_refused(stores(8, 7).state));
     deletes(9);
     asks(9, false);
-    assert_false(stores(8, 7).refused); /* only one of the two values can be old */
+    assert_false(load_is_refused(stores(8, 7).state)); /* only one of the two values can be old */
 }
 
 /* The node cannot see whether one thread has missed the key twice, or two threads once each. A rule says that
@@ -568,8 +569,8 @@ static void a_miss_after_a_drop_vouches_for_one_value(void **state)
         by.drops++;
         asks(earlier, false);
         by.dropped = by.drops;
-        assert_false(stores(earlier, 5).refused);
-        assert_true(stores(earlier, 6).refused);
+        assert_false(load_is_refused(stores(earlier, 5).state));
+        assert_true(load_is_refused(stores(earlier, 6).state));
     }
 }
 
@@ -582,8 +583,8 @@ static void only_the_first_value_after_a_drop_is_trusted(void **state)
     asks(1, false);
     by.dropped = ++by.drops;
     asks(1, false);
-    assert_false(stores(1, 5).refused);
-    assert_true(stores(1, 4).refused);
+    assert_false(load_is_refused(stores(1, 5).state));
+    assert_true(load_is_refused(stores(1, 4).state));
 }
 
 static void a_second_look_after_a_drop_is_a_new_fetch(void **state)
@@ -594,7 +595,7 @@ static void a_second_look_after_a_drop_is_a_new_fetch(void **state)
     by.drops = 1;
     assert_int_equal(asks(1, false), FETCH_SENT);
     by.dropped = 1;
-    assert_false(stores(1, 5).refused);
+    assert_false(load_is_refused(stores(1, 5).state));
 }
 
 static void a_connection_of_a_pool_vouches_for_nothing(void **state)
@@ -602,11 +603,11 @@ static void a_connection_of_a_pool_vouches_for_nothing(void **state)
     (void)state;
     by.trusts = true;
     misses(1);
-    assert_true(stores(2, 5).strayed);
+    assert_true(stores(2, 5).sample.strayed);
     misses(1);
     deletes(3);
     asks(2, false);
-    assert_true(stores(2, 6).refused);
+    assert_true(load_is_refused(stores(2, 6).state));
 }
 
 static void more_keys_than_the_table_has_places_do_no_harm(void **state)
