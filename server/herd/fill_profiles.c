@@ -76,6 +76,7 @@ struct row {
     instant strayed_at, slowest_at;
     instant vain_at; /* when a wait in vain was last counted */
     uint64_t noted;  /* the value of stripe.notes at the last update */
+    struct stripe *stripe;
     uint16_t bins[BINS];
 };
 
@@ -94,20 +95,13 @@ struct fill_profiles *fill_profiles_new(void)
 {
     struct fill_profiles *h = calloc(1, sizeof *h);
 
-    if (h == NULL)
-        return NULL;
-    atomic_init(&h->tries, TRIES);
-    for (unsigned i = 0; i < STRIPES; i++)
-        pthread_mutex_init(&h->stripes[i].lock, NULL);
+    if (h != NULL) /* zero bytes are an unlocked mutex */
+        atomic_init(&h->tries, TRIES);
     return h;
 }
 
 void fill_profiles_free(struct fill_profiles **fill_profiles)
 {
-    if (*fill_profiles == NULL)
-        return;
-    for (unsigned i = 0; i < STRIPES; i++)
-        pthread_mutex_destroy(&(*fill_profiles)->stripes[i].lock);
     free(*fill_profiles);
     *fill_profiles = NULL;
 }
@@ -212,10 +206,10 @@ static void forget(struct row *r)
 }
 
 /* Locks the stripe of a prefix, and returns its row. If it has none, replaces the oldest row of its set. */
-static struct row *begin(struct fill_profiles *h, struct prefix prefix, struct stripe **stripe)
+static struct row *begin(struct fill_profiles *h, struct prefix prefix)
 {
     struct place p = place_of(prefix);
-    struct stripe *s = *stripe = &h->stripes[p.set % STRIPES];
+    struct stripe *s = &h->stripes[p.set % STRIPES];
     struct row *set = h->rows[p.set], *r;
     int way;
 
@@ -232,6 +226,7 @@ static struct row *begin(struct fill_profiles *h, struct prefix prefix, struct s
         atomic_store_explicit(&set[way].tag, p.tag, memory_order_relaxed);
     }
     r = &set[way];
+    r->stripe = s;
     r->noted = s->notes;
     return r;
 }
@@ -253,7 +248,7 @@ static uint32_t judge(const struct row *r)
 
 /* Ends a change of the row: halves the counts if they are large, so that older events count less, and
  * publishes the result for readers without the lock. */
-static uint32_t end(struct row *r, struct stripe *s)
+static uint32_t end(struct row *r)
 {
     uint32_t flags = (r->twice > TWICE_SURE ? LOOKS_TWICE : 0) | (r->strays >= STRAYS_SURE ? POOLED : 0);
 
@@ -269,11 +264,17 @@ static uint32_t end(struct row *r, struct stripe *s)
     if (r->vain >= (flags & FILLED ? VAIN_SURE : VAIN_UNKNOWN))
         flags |= IN_VAIN;
     atomic_store_explicit(&r->flags, flags, memory_order_relaxed);
-    pthread_mutex_unlock(&s->lock);
+    pthread_mutex_unlock(&r->stripe->lock);
     return flags;
 }
 
 /* ---- noting ---- */
+
+/* What happens to a key without a prefix also counts for all such keys together. */
+static bool is_single_key(struct prefix prefix)
+{
+    return prefix.none && prefix.hash != prefix_none().hash;
+}
 
 /* Returns true if many misses were sampled, and nearly all of them were filled. */
 static bool is_settled(const struct row *r)
@@ -296,43 +297,31 @@ static void count_sample(struct row *r, instant steady)
 
 /* Counts a client that was sent to load a key. It counts only after a while, because its value may still
  * come. */
-static void note_sent(struct fill_profiles *h, struct prefix prefix, bool repeats, instant steady)
+void fill_profiles_sent(struct fill_profiles *h, struct prefix prefix, bool repeats, instant steady)
 {
-    struct stripe *s;
-    struct row *r = begin(h, prefix, &s);
+    struct row *r = begin(h, prefix);
 
     count_sample(r, steady);
     r->young[0] += !repeats;
     r->repeats += repeats && r->repeats < MANY;
-    end(r, s);
+    end(r);
+    if (is_single_key(prefix))
+        fill_profiles_sent(h, prefix_none(), repeats, steady);
 }
 
-void fill_profiles_sent(struct fill_profiles *h, struct prefix prefix, bool repeats, instant steady)
+void fill_profiles_moved(struct fill_profiles *h, struct prefix prefix, unsigned misses)
 {
-    note_sent(h, prefix, repeats, steady);
-    if (prefix.none)
-        note_sent(h, prefix_none(), repeats, steady);
-}
+    struct row *r = begin(h, prefix);
 
-static void note_moved(struct fill_profiles *h, struct prefix prefix, unsigned misses)
-{
-    struct stripe *s;
-    struct row *r = begin(h, prefix, &s);
-
-    for (; misses > 0; misses--) {
+    for (unsigned i = 0; i < misses; i++) {
         uint32_t *latest = r->young[0] > 0 ? &r->young[0] : r->young[1] > 0 ? &r->young[1] : &r->sent;
 
         *latest -= *latest > 0;
     }
     r->repeats = 0;
-    end(r, s);
-}
-
-void fill_profiles_moved(struct fill_profiles *h, struct prefix prefix, unsigned misses)
-{
-    note_moved(h, prefix, misses);
-    if (prefix.none)
-        note_moved(h, prefix_none(), misses);
+    end(r);
+    if (is_single_key(prefix))
+        fill_profiles_moved(h, prefix_none(), misses);
 }
 
 static uint32_t limited_by(uint32_t ms, uint32_t other_ms)
@@ -373,8 +362,7 @@ static uint32_t p99_of(const struct row *r, uint32_t seen)
 
 void fill_profiles_took(struct fill_profiles *h, struct prefix prefix, uint32_t took_ms, instant steady)
 {
-    struct stripe *s;
-    struct row *r = begin(h, prefix_together(prefix), &s);
+    struct row *r = begin(h, prefix_together(prefix));
     uint32_t seen = atomic_load_explicit(&r->seen, memory_order_relaxed);
 
     count_sample(r, steady);
@@ -393,16 +381,15 @@ void fill_profiles_took(struct fill_profiles *h, struct prefix prefix, uint32_t 
     r->bins[bin_of(took_ms)]++;
     atomic_store_explicit(&r->seen, ++seen, memory_order_relaxed);
     atomic_store_explicit(&r->p99_ms, p99_of(r, seen), memory_order_relaxed);
-    end(r, s);
+    end(r);
 }
 
 /* ---- values that follow a miss ---- */
 
 /* Learns from a value that a client has stored after a miss. */
-static void note_filled(struct fill_profiles *h, struct prefix prefix, const struct fill_sample *sample)
+void fill_profiles_filled(struct fill_profiles *h, struct prefix prefix, const struct fill_sample *sample)
 {
-    struct stripe *s;
-    struct row *r = begin(h, prefix, &s);
+    struct row *r = begin(h, prefix);
     uint32_t before = atomic_load_explicit(&r->took_ms, memory_order_relaxed);
 
     /* The later values of a crowd say little, because many queries at once make the database slow. */
@@ -419,14 +406,9 @@ static void note_filled(struct fill_profiles *h, struct prefix prefix, const str
         r->twice += TWICE_STEP;
     else if (sample->strayed && r->twice > 0) /* the connection may have served another thread */
         r->twice--;
-    end(r, s);
-}
-
-void fill_profiles_filled(struct fill_profiles *h, struct prefix prefix, const struct fill_sample *sample)
-{
-    note_filled(h, prefix, sample);
-    if (prefix.none)
-        note_filled(h, prefix_none(), sample);
+    end(r);
+    if (is_single_key(prefix))
+        fill_profiles_filled(h, prefix_none(), sample);
 }
 
 void fill_profiles_note_sign(struct fill_profiles *h, struct prefix prefix, const struct fetching_value *v,
@@ -447,8 +429,7 @@ void fill_profiles_note_sign(struct fill_profiles *h, struct prefix prefix, cons
 
 void fill_profiles_strayed(struct fill_profiles *h, struct prefix prefix, bool was_writer, instant steady)
 {
-    struct stripe *s;
-    struct row *r = begin(h, prefix_together(prefix), &s);
+    struct row *r = begin(h, prefix_together(prefix));
 
     if (was_writer) {
         r->strays -= r->strays > 0;
@@ -456,13 +437,12 @@ void fill_profiles_strayed(struct fill_profiles *h, struct prefix prefix, bool w
         r->strays += r->strays < STRAYS_MOST;
         r->strayed_at = steady;
     }
-    end(r, s);
+    end(r);
 }
 
 bool fill_profiles_vain(struct fill_profiles *h, struct prefix prefix, instant steady)
 {
-    struct stripe *s;
-    struct row *r = begin(h, prefix, &s);
+    struct row *r = begin(h, prefix);
     uint32_t before = atomic_load_explicit(&r->flags, memory_order_relaxed);
     int64_t apart_ms = judge(r) == FILLED ? VAIN_APART_MS : VAIN_UNKNOWN_APART_MS;
 
@@ -473,5 +453,5 @@ bool fill_profiles_vain(struct fill_profiles *h, struct prefix prefix, instant s
         if (++r->vain == VAIN_SURE)
             r->vain = VAIN;
     }
-    return end(r, s) & ~before & IN_VAIN;
+    return end(r) & ~before & IN_VAIN;
 }

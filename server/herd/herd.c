@@ -71,21 +71,8 @@ uint32_t herd_lease_ms(struct exec *x, struct slice name)
 
 void herd_note_granted(struct exec *x, struct slice name)
 {
-    struct tally *t = herd_tally(x->server, name);
-
-    counter_add(x->counters, herd_fetches, 1);
-    if (t != NULL)
-        tally_add(&t->fetches, 1);
+    HERD_COUNT(x, herd_fetches, herd_tally(x->server, name), fetches);
     x->session->waiter.granted = x->session->waiter.ticket != 0;
-}
-
-void herd_note_expired(struct exec *x, struct slice name)
-{
-    struct tally *t = herd_tally(x->server, name);
-
-    counter_add(x->counters, herd_leases_expired, 1);
-    if (t != NULL)
-        tally_add(&t->expired, 1);
 }
 
 static uint32_t length_of(const struct exec *x, const struct store_edit *edit, uint32_t asked_ms)
@@ -155,7 +142,7 @@ static bool begin_grant(struct exec *x, struct store_edit *edit, struct lessee *
     if (!places_take(x, edit, usual_ms))
         return false;
     if (edit->lapsed || edit->herd.token != 0)
-        herd_note_expired(x, herd_name(edit));
+        HERD_COUNT(x, herd_leases_expired, herd_tally(x->server, herd_name(edit)), expired);
     *lessee = (struct lessee){.key = edit->key.hash,
                               .db = edit->key.db,
                               .owner = places_owner(x),
@@ -268,23 +255,15 @@ void herd_note_filled(struct exec *x, struct slice name, uint32_t took_ms)
 
 void herd_note_late(struct exec *x, struct slice name)
 {
-    struct tally *t = herd_tally(x->server, name);
-
-    counter_add(x->counters, herd_late_fills, 1);
-    if (t != NULL)
-        tally_add(&t->late, 1);
+    HERD_COUNT(x, herd_late_fills, herd_tally(x->server, name), late);
 }
 
 void herd_note_stale_served(struct exec *x, struct slice name)
 {
     struct tally *t = herd_tally(x->server, name);
 
-    counter_add(x->counters, herd_stale_served, 1);
-    counter_add(x->counters, herd_fetches_avoided, 1);
-    if (t == NULL)
-        return;
-    tally_add(&t->stale, 1);
-    tally_add(&t->avoided, 1);
+    HERD_COUNT(x, herd_stale_served, t, stale);
+    HERD_COUNT(x, herd_fetches_avoided, t, avoided);
 }
 
 /* ---- waiting ---- */
@@ -354,10 +333,8 @@ static instant look_for_takeover(const struct exec *x, const struct store_edit *
     return is_before(end, look) ? end : look;
 }
 
-/* Lets a request wait for a place in `places`, or for a fill if `places` is NULL. If nothing wakes the first
- * request of a queue, it asks again at `look`. If `looks` is true, this is so wherever it stands. */
-static bool wait(struct exec *x, const struct store_edit *edit, uint32_t most_ms, struct limit *places,
-                 instant look, bool looks)
+bool herd_wait(struct exec *x, const struct store_edit *edit, uint32_t most_ms, struct limit *places,
+               instant look, bool looks)
 {
     struct session *s = x->session;
     struct waiter *w = &s->waiter;
@@ -391,11 +368,8 @@ static bool wait(struct exec *x, const struct store_edit *edit, uint32_t most_ms
     }
     if (!joined)
         joint_keys_now(x, w, edit);
-    if (!again) {
-        counter_add(x->counters, herd_parked, 1);
-        if (w->tally != NULL)
-            tally_add(&w->tally->parked, 1);
-    }
+    if (!again)
+        HERD_COUNT(x, herd_parked, w->tally, parked);
     if (answer == WAITERS_FIRST && places != NULL)
         look = limit_stand(places, edit->key.hash, edit->key.db, x->steady);
     else if (answer == WAITERS_FIRST && !joined)
@@ -404,24 +378,13 @@ static bool wait(struct exec *x, const struct store_edit *edit, uint32_t most_ms
     return true;
 }
 
-bool herd_wait_until(struct exec *x, const struct store_edit *edit, uint32_t most_ms, instant until,
-                     bool looks)
-{
-    return wait(x, edit, most_ms, NULL, until, looks);
-}
-
-bool herd_wait_for_place(struct exec *x, const struct store_edit *edit, uint32_t most_ms, struct limit *limit)
-{
-    return wait(x, edit, most_ms, limit, (instant){0}, false);
-}
-
 bool herd_wait_held(struct exec *x, const struct store_edit *edit, uint32_t most_ms)
 {
     struct limit *places = places_limit(x->server, herd_name(edit));
 
     if (places == NULL || herd_is_leased(x, edit) || protect_is_loaded(x, &edit->key))
-        return wait(x, edit, most_ms, NULL, after(x->steady, herd_left(x, edit)), false);
-    return wait(x, edit, most_ms, places, (instant){0}, false);
+        return herd_wait(x, edit, most_ms, NULL, after(x->steady, herd_left(x, edit)), false);
+    return herd_wait(x, edit, most_ms, places, (instant){0}, false);
 }
 
 static uint32_t count_waiters(void *waiters, uint64_t key, uint8_t db)
@@ -447,11 +410,9 @@ void herd_answered_slow(struct exec *x)
 
     tally_wait(x->server->herd->waits, ms);
     if (!w->granted && !w->gave_up)
-        counter_add(x->counters, herd_fetches_avoided, 1);
-    if (w->tally != NULL) {
+        HERD_COUNT(x, herd_fetches_avoided, w->tally, avoided);
+    if (w->tally != NULL)
         tally_wait(w->tally->waits, ms);
-        tally_add(&w->tally->avoided, !w->granted && !w->gave_up);
-    }
     leave(x->server, w);
     w->ticket = 0;
     w->granted = w->gave_up = w->turned_away = false;

@@ -68,16 +68,12 @@ void herd_note_stale_served(struct exec *x, struct slice name);
  * Returns false if the request must be answered without the value: it has already waited for most_ms, too
  * many requests are waiting, or it may not wait here (MULTI).
  *
- * If there is no value at `until`, the first waiting request is executed again, and may load the key. The
+ * If there is no value at `look`, the first waiting request is executed again, and may load the key. The
  * other requests go on waiting. If `looks` is true, this request is executed again, whether it is the first
- * or not. */
-bool herd_wait_until(struct exec *x, const struct store_edit *edit, uint32_t most_ms, instant until,
-                     bool looks);
-/* The same, if no client loads the key yet because too many fetches are running. The wait ends when it is
- * this key's turn. */
-bool herd_wait_for_place(struct exec *x, const struct store_edit *edit, uint32_t most_ms,
-                         struct limit *limit);
-/* Call this after LEASE_HELD. It chooses one of these two. */
+ * or not. If `places` is not NULL, no client loads the key yet, and the request waits for its turn there. */
+bool herd_wait(struct exec *x, const struct store_edit *edit, uint32_t most_ms, struct limit *places,
+               instant look, bool looks);
+/* The same after LEASE_HELD. */
 bool herd_wait_held(struct exec *x, const struct store_edit *edit, uint32_t most_ms);
 
 /* ---- called by dispatch.c, net/ and changes.c ---- */

@@ -54,8 +54,14 @@ bool herd_has_lease(const struct exec *x, const struct key *key);
 /* The same as herd_lease_ms(), if the prefix is known already. */
 uint32_t herd_lease_for(struct exec *x, struct prefix prefix);
 
-/* Records that a client has not stored this key in time. */
-void herd_note_expired(struct exec *x, struct slice name);
+/* Counts an event for the node, and for its rule unless `rule_tally` is NULL. */
+#define HERD_COUNT(x, counter, rule_tally, figure)                                                           \
+    do {                                                                                                     \
+        struct tally *tally_ = (rule_tally);                                                                 \
+        counter_add((x)->counters, counter, 1);                                                              \
+        if (tally_ != NULL)                                                                                  \
+            tally_add(&tally_->figure, 1);                                                                   \
+    } while (0)
 
 /* Lets a waiting request ask again. `who` is 0 or a result of waiters_first(). */
 void herd_wake(struct server *server, uint64_t who);

@@ -5,7 +5,7 @@
 
 size_t herd_stats(struct server *server, const struct counters *c, struct herd_figure stats[HERD_STATS_MAX])
 {
-    const struct herd_rules *rules = atomic_load_explicit(&server->herd_rules, memory_order_acquire);
+    const struct herd_rules *rules = herd_rules_now(server);
     struct herd *h = server->herd;
     struct store_stats store;
 
@@ -42,7 +42,7 @@ size_t herd_stats(struct server *server, const struct counters *c, struct herd_f
 size_t herd_rule_stats(struct server *server, unsigned i, const char **pattern,
                        struct herd_figure stats[HERD_STATS_MAX])
 {
-    const struct herd_rules *rules = atomic_load_explicit(&server->herd_rules, memory_order_acquire);
+    const struct herd_rules *rules = herd_rules_now(server);
 
     if (rules == NULL || i >= rules->len)
         return 0;

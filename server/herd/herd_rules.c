@@ -22,14 +22,24 @@ __attribute__((format(printf, 3, 4))) static bool refuse(char *why, unsigned num
 enum { QUOTED_MAX = 40 };
 #define QUOTED(s) (int)((s).len < QUOTED_MAX ? (s).len : QUOTED_MAX), (const char *)(s).data
 
+/* Each setting is a uint32_t in the rule. It is a time, unless it has words. */
+#define AT(field) offsetof(struct herd_rule, field)
+enum { WORDS_MAX = 3 };
 static const struct setting {
     const char *name;
     size_t at;
     uint32_t least, most;
+    const char *choices, *words[WORDS_MAX]; /* the index of a word is its value */
 } settings[] = {
-    {"park", offsetof(struct herd_rule, park_ms), 0, RULES_PARK_MAX_MS},
-    {"lease", offsetof(struct herd_rule, lease_ms), 1, STORE_LEASE_MAX_MS},
-    {"grace", offsetof(struct herd_rule, grace_ms), 0, INT32_MAX},
+    {"park", AT(park_ms), .most = RULES_PARK_MAX_MS},
+    {"lease", AT(lease_ms), .least = 1, .most = STORE_LEASE_MAX_MS},
+    {"grace", AT(grace_ms), .most = INT32_MAX},
+    {"early", AT(early), .choices = "on or off", {[EARLY_OFF] = "off", [EARLY_ON] = "on"}},
+    {"reload", AT(reloads), .choices = "on or off", {"off", "on"}},
+    {"lock", AT(lock), .choices = "auto, own or none", {"auto", "own", "none"}},
+    {"pool", AT(has_pool), .choices = "auto or large", {"auto", "large"}},
+    {"addresses", AT(fixed_addresses), .choices = "any or fixed", {"any", "fixed"}},
+    {"deletes", AT(soft_deletes), .choices = "hard or soft", {"hard", "soft"}},
 };
 
 static const struct setting *find_setting(struct slice word)
@@ -41,66 +51,22 @@ static const struct setting *find_setting(struct slice word)
     return NULL;
 }
 
-static bool set_ms(struct herd_rule *rule, const struct setting *s, struct slice value, unsigned number,
-                   char *why)
+static bool set_field(struct herd_rule *rule, const struct setting *s, struct slice value, unsigned number,
+                      char *why)
 {
-    int64_t ms;
+    int64_t n = 0;
 
-    if (!slice_to_i64(value, &ms) || ms < s->least || ms > s->most)
+    if (s->choices != NULL) {
+        while (n < WORDS_MAX && (s->words[n] == NULL || !slice_is(value, s->words[n])))
+            n++;
+        if (n == WORDS_MAX)
+            return refuse(why, number, "%s is %s, not '%.*s'", s->name, s->choices, QUOTED(value));
+    } else if (!slice_to_i64(value, &n) || n < s->least || n > s->most) {
         return refuse(why, number, "%s takes %u to %u milliseconds, not '%.*s'", s->name, s->least, s->most,
                       QUOTED(value));
-    *(uint32_t *)(void *)((char *)rule + s->at) = (uint32_t)ms;
+    }
+    *(uint32_t *)(void *)((char *)rule + s->at) = (uint32_t)n;
     return true;
-}
-
-static bool set_early(struct herd_rule *rule, struct slice value, unsigned number, char *why)
-{
-    rule->early = slice_is(value, "on") ? EARLY_ON : EARLY_OFF;
-    if (rule->early == EARLY_ON || slice_is(value, "off"))
-        return true;
-    return refuse(why, number, "early is on or off, not '%.*s'", QUOTED(value));
-}
-
-static bool set_reload(struct herd_rule *rule, struct slice value, unsigned number, char *why)
-{
-    rule->reloads = slice_is(value, "on");
-    if (rule->reloads || slice_is(value, "off"))
-        return true;
-    return refuse(why, number, "reload is on or off, not '%.*s'", QUOTED(value));
-}
-
-static bool set_lock(struct herd_rule *rule, struct slice value, unsigned number, char *why)
-{
-    rule->lock = slice_is(value, "own")    ? RULE_LOCK_OWN
-                 : slice_is(value, "none") ? RULE_LOCK_NONE
-                                           : RULE_LOCK_AUTO;
-    if (rule->lock != RULE_LOCK_AUTO || slice_is(value, "auto"))
-        return true;
-    return refuse(why, number, "lock is auto, own or none, not '%.*s'", QUOTED(value));
-}
-
-static bool set_pool(struct herd_rule *rule, struct slice value, unsigned number, char *why)
-{
-    rule->has_pool = slice_is(value, "large");
-    if (rule->has_pool || slice_is(value, "auto"))
-        return true;
-    return refuse(why, number, "pool is auto or large, not '%.*s'", QUOTED(value));
-}
-
-static bool set_addresses(struct herd_rule *rule, struct slice value, unsigned number, char *why)
-{
-    rule->fixed_addresses = slice_is(value, "fixed");
-    if (rule->fixed_addresses || slice_is(value, "any"))
-        return true;
-    return refuse(why, number, "addresses is any or fixed, not '%.*s'", QUOTED(value));
-}
-
-static bool set_deletes(struct herd_rule *rule, struct slice value, unsigned number, char *why)
-{
-    rule->soft_deletes = slice_is(value, "soft");
-    if (rule->soft_deletes || slice_is(value, "hard"))
-        return true;
-    return refuse(why, number, "deletes is hard or soft, not '%.*s'", QUOTED(value));
 }
 
 static bool set_fetches(struct herd_rule *rule, struct slice value, unsigned number, char *why)
@@ -117,31 +83,11 @@ static bool set_fetches(struct herd_rule *rule, struct slice value, unsigned num
     return true;
 }
 
-typedef bool setter(struct herd_rule *rule, struct slice value, unsigned number, char *why);
-
-/* For the settings that are not times. */
-static setter *find_setter(struct slice name)
-{
-    static const struct {
-        const char *name;
-        setter *set;
-    } all[] = {{"early", set_early},    {"reload", set_reload},       {"lock", set_lock},
-               {"pool", set_pool},      {"addresses", set_addresses}, {"deletes", set_deletes},
-               {"fetches", set_fetches}};
-
-    for (size_t i = 0; i < sizeof all / sizeof *all; i++) {
-        if (slice_is(name, all[i].name))
-            return all[i].set;
-    }
-    return NULL;
-}
-
 static bool set(struct herd_rule *rule, struct slice name, struct slice value, unsigned number, char *why)
 {
     const struct setting *s = find_setting(name);
-    setter *set_other = find_setter(name);
 
-    if (s == NULL && set_other == NULL)
+    if (s == NULL && !slice_is(name, "fetches"))
         return refuse(
             why, number,
             "'%.*s' is none of park, lease, grace, early, reload, lock, pool, addresses, deletes and fetches",
@@ -149,7 +95,7 @@ static bool set(struct herd_rule *rule, struct slice name, struct slice value, u
     if (value.len == 0)
         return refuse(why, number, "'%.*s' needs a value", QUOTED(name));
     rule->names_park |= slice_is(name, "park");
-    return s != NULL ? set_ms(rule, s, value, number, why) : set_other(rule, value, number, why);
+    return s != NULL ? set_field(rule, s, value, number, why) : set_fetches(rule, value, number, why);
 }
 
 static bool parse_rule(struct herd_rule *rule, struct slice glob, const char **text, unsigned number,

@@ -31,11 +31,11 @@ struct herd_rule {
      * chosen. */
     enum { EARLY_OFF, EARLY_DEFAULT, EARLY_ON } early;
     enum { RULE_LOCK_AUTO, RULE_LOCK_OWN, RULE_LOCK_NONE } lock; /* see loads/own_lock.h */
-    bool names_park;      /* otherwise, clients with short timeouts wait less (max_wait.h) */
-    bool reloads;         /* see loads/reload.h */
-    bool soft_deletes;    /* after a delete, readers get the old value while one of them loads the new one */
-    bool has_pool;        /* clients use pools with a connection for each thread; see loads/pools.h */
-    bool fixed_addresses; /* a value comes from the same address as its miss; see loads/addresses.h */
+    bool names_park;          /* otherwise, clients with short timeouts wait less (max_wait.h) */
+    uint32_t reloads;         /* see loads/reload.h */
+    uint32_t soft_deletes;    /* readers get a deleted value while one of them loads the new one */
+    uint32_t has_pool;        /* clients use pools with a connection for each thread; see loads/pools.h */
+    uint32_t fixed_addresses; /* a value comes from the same address as its miss; see loads/addresses.h */
     struct tally *tally;
 };
 

@@ -214,7 +214,7 @@ enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, str
     by.replaces = edit->found && !is_there;
     by.partial = how == PROTECT_PART;
     by.waiting = waiters_count(h->waiters, by.key, edit->key.db);
-    is_shared = by.pooled || pools_marks(h->fetching->pools, by.client) != 0;
+    is_shared = fetching_is_shared(h->fetching, &by);
     v = fetching_stored(h->fetching, &by, value != NULL ? value->head : (struct slice){0});
     /* A conditional store may take a lock or start a counter, so a mere doubt must not refuse it. */
     if (how == PROTECT_WHOLE && (k.rule != NULL || !by.limited) &&

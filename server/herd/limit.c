@@ -29,7 +29,7 @@ struct wish {
 };
 
 struct limit {
-    pthread_mutex_t lock;
+    pthread_mutex_t lock;  /* zero bytes are an unlocked mutex */
     uint32_t most;         /* as set by limit_set() */
     unsigned before, with; /* as set by limit_share() */
     unsigned taken, line_len;
@@ -49,7 +49,6 @@ struct limit *limit_new(void)
 
     if (l == NULL)
         return NULL;
-    pthread_mutex_init(&l->lock, NULL);
     l->with = ALL_SLOTS;
     l->found = AUTO_FIRST;
     return l;
@@ -57,8 +56,6 @@ struct limit *limit_new(void)
 
 void limit_free(struct limit **limit)
 {
-    if (*limit != NULL)
-        pthread_mutex_destroy(&(*limit)->lock);
     free(*limit);
     *limit = NULL;
 }

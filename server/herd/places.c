@@ -5,7 +5,7 @@
 
 struct limit *places_limit(struct server *server, struct slice name)
 {
-    const struct herd_rules *rules = atomic_load_explicit(&server->herd_rules, memory_order_acquire);
+    const struct herd_rules *rules = herd_rules_now(server);
     const struct herd_rule *rule = rules != NULL && rules->limits ? rules_find(rules, name) : NULL;
 
     return rule != NULL && rule->fetches > 0 ? rule->tally->limit : NULL;
@@ -54,7 +54,7 @@ void places_leave(struct server *server, uint64_t owner, const struct key *key, 
 
 void places_leave_all(struct server *server, const struct session *s, instant steady)
 {
-    const struct herd_rules *rules = atomic_load_explicit(&server->herd_rules, memory_order_acquire);
+    const struct herd_rules *rules = herd_rules_now(server);
 
     for (unsigned i = 0; rules != NULL && i < rules->len; i++) {
         struct limit *limit = rules->rules[i].fetches > 0 ? rules->rules[i].tally->limit : NULL;

@@ -140,7 +140,7 @@ static enum protect_verdict turn_away(struct exec *x, const struct herd_rule *ru
     bool own = may && limit_belongs_to(rule->tally->limit, places_owner(x));
 
     if (may && (!own || holds_up_nothing(x)) &&
-        herd_wait_for_place(x, edit, rule->park_ms, rule->tally->limit)) {
+        herd_wait(x, edit, rule->park_ms, rule->tally->limit, (instant){0}, false)) {
         x->session->yields = own;
         return PROTECT_PARKED;
     }
@@ -202,7 +202,7 @@ static void note_sent(struct exec *x, const struct key *key, const struct known 
                          !k->fill_profile.rarely && !k->fill_profile.busy))
         fill_profiles_sent(h->fill_profiles, k->prefix, miss->repeats, x->steady);
     if (answer == FETCH_SENT_LATE)
-        herd_note_expired(x, name);
+        HERD_COUNT(x, herd_leases_expired, herd_tally(x->server, name), expired);
     herd_note_granted(x, name);
     if (answer == FETCH_SENT_ALL)
         herd_changed(x->server, key->db, name, true);
@@ -228,13 +228,6 @@ static bool takes_old(const struct herd_rule *rule, const struct store_edit *edi
 {
     return lease_state(edit) == LEASE_STALE &&
            (rule->grace_ms > 0 || (rule->soft_deletes && (edit->state & ITEM_STALE)));
-}
-
-/* The request could wait for another client, but hardly anybody stores such keys. */
-static void note_not_parked(struct exec *x, const struct herd_rule *rule)
-{
-    counter_add(x->counters, herd_not_parked, 1);
-    tally_add(&rule->tally->not_parked, 1);
 }
 
 /* Returns true if a client has asked for a lease, and plain reads should wait for it. A lease may be long,
@@ -275,7 +268,7 @@ static bool begin_wait(struct exec *x, const struct store_edit *edit, const stru
 
     if (loads)
         until.ms = least(until.ms, by->now.ms + LOADER_LOOKS_MS);
-    if (!herd_wait_until(x, edit, (uint32_t)by->max_wait.ms, until, loads || answer == FETCH_WAIT_FOR_ITSELF))
+    if (!herd_wait(x, edit, (uint32_t)by->max_wait.ms, NULL, until, loads || answer == FETCH_WAIT_FOR_ITSELF))
         return false;
     reload_note_waiter(x, k);
     x->session->insists = k->rule != NULL && answer == FETCH_WAIT;
@@ -310,7 +303,7 @@ static enum protect_verdict judge(struct exec *x, const struct key *key, const s
     if (old && by.backs_off) /* no reader waits, so this load may take as long as the key's last one */
         known_wait_longer(&by, least((int64_t)edit->herd.fill_ms * 2, edit->herd.grace_ms / 2));
     if (may && !pays && k->rule != NULL && (leased || fetching_is_loaded(f, &by)))
-        note_not_parked(x, k->rule);
+        HERD_COUNT(x, herd_not_parked, k->rule->tally, not_parked);
     if (leased || (!sends && fetching_is_loaded(f, &by) && (old || !fetching_has(f, by.key, by.client))))
         answer = FETCH_WAIT;
     else
@@ -437,10 +430,8 @@ static enum protect_verdict missed(struct exec *x, const struct key *key, struct
 
     note_miss(x, key);
     if (key->db == DATABASE_OF_NOTHING) {
-        struct slice name = {key->data, key->len};
-
         if (protect_on(x) && !known_has_origin(x, key))
-            x->session->waiter.turned_away = !protect_untold(x, name, false, &has_place);
+            x->session->waiter.turned_away = !protect_untold(x, key_slice(key), false, &has_place);
         return PROTECT_MISS;
     }
     if (protect_fetching(x) == NULL || !known_find(x, key, &k) || known_has_origin(x, key))

@@ -54,9 +54,14 @@ static void note_new_park(const struct herd_rule *rule, const struct herd_rules 
     rule->tally->parked_before = tally_get(&rule->tally->parked);
 }
 
-/* Finds the statistics for all new rules. Returns NULL, or the reason why it failed. */
-static const char *find_tallies(struct herd *h, struct herd_rules *fresh, const struct herd_rules *old)
+/* Provides the tables and statistics that the new rules need. Returns NULL, or the reason why it failed. */
+static const char *prepare(struct herd *h, struct herd_rules *fresh, const struct herd_rules *old)
 {
+    /* The tables exist until the server ends, because other workers may still use them. */
+    if (((fresh->automatic || fresh->len > 0) && h->fetching == NULL &&
+         (h->fetching = fetching_new()) == NULL) ||
+        (fresh->measures && h->fetch_times == NULL && (h->fetch_times = fetch_times_new()) == NULL))
+        return "out of memory";
     for (unsigned i = 0; i < fresh->len; i++) {
         struct herd_rule *rule = &fresh->rules[i];
 
@@ -139,15 +144,7 @@ const char *protect_apply(struct server *server)
         return why;
     }
     fresh->measures = policy_wants_costs(server->options.maxmemory_policy);
-    /* It exists until the server ends, because other workers may still use it. */
-    if (((fresh->automatic || fresh->len > 0) && server->herd->fetching == NULL &&
-         (server->herd->fetching = fetching_new()) == NULL) ||
-        (fresh->measures && server->herd->fetch_times == NULL &&
-         (server->herd->fetch_times = fetch_times_new()) == NULL)) {
-        free(fresh);
-        return "out of memory";
-    }
-    if ((problem = find_tallies(server->herd, fresh, herd_rules_now(server))) != NULL) {
+    if ((problem = prepare(server->herd, fresh, herd_rules_now(server))) != NULL) {
         free(fresh);
         return problem;
     }

@@ -72,8 +72,7 @@ bool refresh_send(struct exec *x, const struct key *key, const struct store_herd
         known_wait_longer(&by, retry_ms);
     if (!protect_send_ahead(x, key, &k, &by))
         return false;
-    counter_add(x->counters, herd_early_refreshes, 1);
-    tally_add(&k.rule->tally->early, 1);
+    HERD_COUNT(x, herd_early_refreshes, k.rule->tally, early);
     return true;
 }
 

@@ -14,25 +14,10 @@ uint32_t tally_quantile(const _Atomic uint64_t *waits, unsigned percent)
     return 0;
 }
 
-static void zero(_Atomic uint64_t *figure)
-{
-    atomic_store_explicit(figure, 0, memory_order_relaxed);
-}
-
 void tally_reset(struct tally *t)
 {
-    zero(&t->parked);
-    zero(&t->fetches);
-    zero(&t->avoided);
-    zero(&t->stale);
-    zero(&t->early);
-    zero(&t->late);
-    zero(&t->expired);
-    zero(&t->not_parked);
-    zero(&t->turned_away);
-    zero(&t->disconnected);
-    zero(&t->disconnected_before);
-    zero(&t->parked_before);
+    t->parked = t->fetches = t->avoided = t->stale = t->early = t->late = t->expired = 0;
+    t->not_parked = t->turned_away = t->disconnected = t->disconnected_before = t->parked_before = 0;
     for (unsigned i = 0; i < BINS; i++)
-        zero(&t->waits[i]);
+        t->waits[i] = 0;
 }

@@ -593,7 +593,7 @@ static bool hang_up(struct conn *c)
     c->session.hung_up = true;
     /* the client may already have connected again */
     address_limit_leave(&c->peer);
-    /* continue to wait, but behind the other clients: herd_wait_until() */
+    /* continue to wait, but behind the other clients: herd_wait() */
     return c->session.parked != PARK_WAITING || wake(c, PARK_WOKEN);
 }
 

@@ -472,7 +472,7 @@ static bool is_answered_behind_lock(const struct fetching *f, const struct row *
 {
     if (!r->answered || by->lock == OWN_LOCK_NONE || by->refreshes)
         return false;
-    return by->lock == OWN_LOCK_NAMED || (!by->pooled && pools_marks(f->pools, by->client) == 0);
+    return by->lock == OWN_LOCK_NAMED || !fetching_is_shared(f, by);
 }
 
 /* Call this when a waiting request gets a miss. Returns true if the only loader is overdue, and no other
@@ -706,7 +706,7 @@ static bool may_be_forgotten(const struct fetching *f, const struct fetching_by 
 static enum lock_sign sign_of(const struct fetching *f, const struct row *r, const struct fetching_by *by,
                               const struct fetching_value *v)
 {
-    bool is_shared = by->pooled || pools_marks(f->pools, by->client) != 0;
+    bool is_shared = fetching_is_shared(f, by);
 
     if (r->answered) /* much later, the application has probably renewed the value by itself */
         return since(by->now, r->last_miss).ms < v->slowest.ms * FETCHING_LOST_AFTER + SECOND_LEAST_MS
@@ -755,14 +755,13 @@ struct fetching_value fetching_stored(struct fetching *f, const struct fetching_
             &v);
     /* If a stale set is refused while a later load is running, the readers go on waiting for that load. */
     r->misses &= v.late && load_is_refused(v.state) && !r->stale.refuses && r->sent[r->len - 1].fresh &&
-                 !by->pooled && pools_marks(f->pools, by->client) == 0;
+                 !fetching_is_shared(f, by);
     r->refreshes = false;
     r->answered = true;
     if (v.sign == SIGN_SECOND_VALUE)
         r->lock_passed = r->written_off = false;
     r->counted = r->unfilled = 0;
-    end_fetch(r, own < 0 ? 0 : (unsigned)own,
-              by->copies && (by->pooled || pools_marks(f->pools, by->client) != 0));
+    end_fetch(r, own < 0 ? 0 : (unsigned)own, by->copies && fetching_is_shared(f, by));
     end_if_quiet(f, r);
     return v;
 }
@@ -784,11 +783,6 @@ bool fetching_stored_simply(struct fetching *f, uint64_t key, uint64_t client, u
 
 /* ---- keys that move to another node ---- */
 
-static void remove_row(struct fetching *f, const struct row *r)
-{
-    set_tag(f, r->key, (unsigned)(r - set_of(f, r->key)->rows), 0);
-}
-
 bool fetching_extract(struct fetching *f, const struct fetching_by *by, struct row *row)
 {
     LOCKED(&set_of(f, by->key)->lock);
@@ -797,7 +791,7 @@ bool fetching_extract(struct fetching *f, const struct fetching_by *by, struct r
     if (r == NULL)
         return false;
     *row = *r;
-    remove_row(f, r);
+    set_tag(f, r->key, (unsigned)(r - set_of(f, r->key)->rows), 0);
     return true;
 }
 

@@ -129,6 +129,12 @@ static inline bool fetching_fits(int64_t took_ms, int64_t ms)
     return took_ms + took_ms / 8 <= ms;
 }
 
+/* Returns true if several threads are known to use the client's connection. */
+static inline bool fetching_is_shared(const struct fetching *fetching, const struct fetching_by *by)
+{
+    return by->pooled || pools_marks(fetching->pools, by->client) != 0;
+}
+
 /* Returns true if the key was dropped with a group after the drop whose number has this lower half. */
 static inline bool fetching_was_dropped(const struct fetching_by *by, uint32_t drops)
 {
