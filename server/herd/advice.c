@@ -7,7 +7,7 @@
 #include "server/herd/herd_inside.h"
 #include "server/herd/known_key.h"
 
-enum { LOG_PERIOD_MS = 3600 * 1000, HASH_LEAST = 16 };
+enum { LOG_PERIOD_MS = 3600 * 1000, HASH_MIN = 16 };
 
 /* Returns the length of "flask_cache_" in such a name with a hash in base64 or hex behind it, or else 0. */
 static size_t length_before_hash(struct slice key)
@@ -19,7 +19,7 @@ static size_t length_before_hash(struct slice key)
         len = islower(key.data[i]) ? len : i + 1;
     for (; i < key.len && (isalnum(key.data[i]) || memchr("+/=", key.data[i], 3) != NULL); i++)
         is_word &= !isdigit(key.data[i]) && !isupper(key.data[i]);
-    return i == key.len && !is_word && key.len - len >= HASH_LEAST ? len : 0;
+    return i == key.len && !is_word && key.len - len >= HASH_MIN ? len : 0;
 }
 
 static size_t kind_length(struct slice key)
@@ -185,7 +185,7 @@ static struct advice_kind timeouts_without_rule(const struct herd *h)
     for (unsigned i = 0; i < BINS; i++)
         waited += tally_get(&h->waits[i]);
     return (struct advice_kind){.rule = "<pattern>",
-                                .cause = {ADVICE_TIMEOUTS, .max_wait_ms = MAX_WAIT_MOST_MS},
+                                .cause = {ADVICE_TIMEOUTS, .max_wait_ms = MAX_WAIT_USUAL_MS},
                                 .values = tally_shows_timeouts(disconnected, waited) ? disconnected : 0};
 }
 

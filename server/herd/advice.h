@@ -16,7 +16,7 @@ struct advice_cause {
         ADVICE_OLD_VALUES,
         ADVICE_SLOW,
         ADVICE_CONNECTIONS,
-        ADVICE_IN_VAIN,
+        ADVICE_WASTED_WAITS,
         ADVICE_DELETED,
         ADVICE_LOCK,
         ADVICE_TIMEOUTS

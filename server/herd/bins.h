@@ -11,11 +11,11 @@ enum { BINS_LOG = 2, BINS_BITS = 20, BINS = (BINS_BITS - BINS_LOG + 1) << BINS_L
 
 static inline unsigned bin_of(uint32_t ms)
 {
-    enum { MOST = (1 << BINS_BITS) - 1 };
+    enum { MAX_MS = (1 << BINS_BITS) - 1 };
     unsigned shift;
 
-    if (ms > MOST)
-        ms = MOST;
+    if (ms > MAX_MS)
+        ms = MAX_MS;
     if (ms < 2u << BINS_LOG)
         return ms;
     shift = 31u - BINS_LOG - (unsigned)__builtin_clz(ms);

@@ -18,7 +18,7 @@ enum {
     MANY = 32, /* if nearly none of this number of misses is followed by a value, no client waits, in spite of
                   a rule */
     /* A miss is judged after this time at the earliest, because its value may still come. */
-    MAX_WAIT_MS = 300,
+    PERIOD_MS = 300,
     SAMPLES = 64,        /* in each period of this length */
     SAMPLES_SETTLED = 4, /* the same, while they only confirm what is known */
     TOOK_SHIFT = 2,      /* a longer time changes the average by a quarter of the difference */
@@ -27,22 +27,22 @@ enum {
     /* After two clients that had to wait for themselves, no client has to. */
     TWICE_STEP = 2,
     TWICE_SURE = 2,
-    TWICE_MOST = 8,
+    TWICE_MAX = 8,
     /* After so many waits in vain, no request waits until this many values have come. */
-    VAIN_SURE = 4,
-    VAIN = 1024,
-    VAIN_APART_MS = 250, /* waits at the same time count once, because the machine may have been busy */
+    WASTED_SURE = 4,
+    WASTED_PENALTY = 1024,
+    WASTED_APART_MS = 250, /* waits at the same time count once, because the machine may have been busy */
     /* The same while it is not known whether clients fill such keys. */
-    VAIN_UNKNOWN = 2,
-    VAIN_UNKNOWN_APART_MS = 100,
+    WASTED_UNKNOWN = 2,
+    WASTED_UNKNOWN_APART_MS = 100,
     /* So many waits for new kinds may be in vain. Each value of a new kind allows one more. Some programs
      * have a kind for each key, such as "user5:name". */
     TRIES = 4,
     /* Keys without a prefix have their own part of the table, because there may be many. */
     SETS_OF_KEYS = SETS / 4,
     /* One value over another connection may be a writer's. More of them show a pool. */
-    STRAYS_SURE = 2,
-    STRAYS_MOST = 8,
+    UNMATCHED_SURE = 2,
+    UNMATCHED_MAX = 8,
     MEMORY_MS = 10 * 60 * 1000, /* for how long a pool and the slowest load are remembered */
     FEW_LEASES = 5,             /* with fewer fills than this, a percentile makes no sense */
     MARGIN_MS = 10,             /* added to leases for delays in the network and in both schedulers */
@@ -52,7 +52,7 @@ enum flag {
     FILLED = 1,
     RARELY = 2,
     LOOKS_TWICE = 4,
-    IN_VAIN = 8,
+    WASTED_WAIT = 8,
     NEVER = 16,
     POOLED = 32,
     MEASURED = 64,
@@ -70,12 +70,12 @@ struct row {
     uint32_t sent, filled, repeats, samples;
     uint32_t young[2]; /* the latest misses, which are not in `sent` yet: of this period and the one before */
     instant period;
-    uint32_t twice, vain;
-    uint32_t strays;
+    uint32_t twice, wasted;
+    uint32_t unmatched;
     bool tagged;
-    instant strayed_at, slowest_at;
-    instant vain_at; /* when a wait in vain was last counted */
-    uint64_t noted;  /* the value of stripe.notes at the last update */
+    instant unmatched_at, slowest_at;
+    instant wasted_at; /* when a wait in vain was last counted */
+    uint64_t noted;    /* the value of stripe.notes at the last update */
     struct stripe *stripe;
     uint16_t bins[BINS];
 };
@@ -93,11 +93,11 @@ struct fill_profiles {
 
 struct fill_profiles *fill_profiles_new(void)
 {
-    struct fill_profiles *h = calloc(1, sizeof *h);
+    struct fill_profiles *table = calloc(1, sizeof *table);
 
-    if (h != NULL) /* zero bytes are an unlocked mutex */
-        atomic_init(&h->tries, TRIES);
-    return h;
+    if (table != NULL) /* zero bytes are an unlocked mutex */
+        atomic_init(&table->tries, TRIES);
+    return table;
 }
 
 void fill_profiles_free(struct fill_profiles **fill_profiles)
@@ -122,42 +122,42 @@ static struct place place_of(struct prefix prefix)
     return (struct place){(unsigned)set, tag != 0 ? tag : 1};
 }
 
-static int way_of(const struct fill_profiles *h, struct place p)
+static int way_of(const struct fill_profiles *table, struct place p)
 {
     for (int way = 0; way < WAYS; way++) {
-        if (atomic_load_explicit(&h->rows[p.set][way].tag, memory_order_relaxed) == p.tag)
+        if (atomic_load_explicit(&table->rows[p.set][way].tag, memory_order_relaxed) == p.tag)
             return way;
     }
     return -1;
 }
 
 /* Returns a row of zeros if the kind is unknown. */
-static const struct row *row_of(const struct fill_profiles *h, struct prefix prefix)
+static const struct row *row_of(const struct fill_profiles *table, struct prefix prefix)
 {
     static const struct row unknown;
     struct place p = place_of(prefix);
-    int way = way_of(h, p);
+    int way = way_of(table, p);
 
-    return way >= 0 ? &h->rows[p.set][way] : &unknown;
+    return way >= 0 ? &table->rows[p.set][way] : &unknown;
 }
 
 /* Another prefix may take over the row in the meantime. Then a single request is treated wrongly. */
-struct fill_profile fill_profiles_of(const struct fill_profiles *h, struct prefix prefix, instant steady)
+struct fill_profile fill_profiles_of(const struct fill_profiles *table, struct prefix prefix, instant steady)
 {
-    const struct row *r = row_of(h, prefix), *all = prefix.none ? row_of(h, prefix_none()) : r;
+    const struct row *r = row_of(table, prefix), *all = prefix.none ? row_of(table, prefix_none()) : r;
     uint32_t flags = atomic_load_explicit(&r->flags, memory_order_relaxed);
     uint32_t busy_ms = atomic_load_explicit(&all->busy_ms, memory_order_relaxed);
 
     /* If clients rarely fill keys without a prefix, there is no need to follow each of them. */
     if ((flags & ~(uint32_t)(MEASURED | TAGGED)) == 0)
         flags |= atomic_load_explicit(&all->flags, memory_order_relaxed) & RARELY;
-    if (!(flags & FILLED) && atomic_load_explicit(&h->tries, memory_order_relaxed) <= 0)
-        flags |= IN_VAIN;
+    if (!(flags & FILLED) && atomic_load_explicit(&table->tries, memory_order_relaxed) <= 0)
+        flags |= WASTED_WAIT;
     return (struct fill_profile){
         .filled = flags & FILLED,
         .rarely = flags & RARELY,
         .never = flags & NEVER,
-        .in_vain = flags & IN_VAIN,
+        .wasted_wait = flags & WASTED_WAIT,
         .looks_twice = flags & LOOKS_TWICE,
         .lock = own_lock_of(atomic_load_explicit(&all->lock, memory_order_relaxed), steady),
         .young = atomic_load_explicit(&all->seen, memory_order_relaxed) < MANY,
@@ -165,25 +165,25 @@ struct fill_profile fill_profiles_of(const struct fill_profiles *h, struct prefi
         .tagged = atomic_load_explicit(&all->flags, memory_order_relaxed) & TAGGED,
         .slowest_ms = atomic_load_explicit(&all->slowest_ms, memory_order_relaxed),
         .measured = flags & MEASURED,
-        .busy = busy_ms != 0 && (uint32_t)steady.ms - busy_ms < MAX_WAIT_MS,
+        .busy = busy_ms != 0 && (uint32_t)steady.ms - busy_ms < PERIOD_MS,
         .took_ms = atomic_load_explicit(&r->took_ms, memory_order_relaxed)};
 }
 
-unsigned fill_profiles_stopped(const struct fill_profiles *h)
+unsigned fill_profiles_stopped(const struct fill_profiles *table)
 {
     unsigned n = 0;
 
     for (unsigned i = 0; i < SETS * WAYS; i++)
-        n += (atomic_load_explicit(&h->rows[i / WAYS][i % WAYS].flags, memory_order_relaxed) &
-              (RARELY | IN_VAIN)) != 0;
+        n += (atomic_load_explicit(&table->rows[i / WAYS][i % WAYS].flags, memory_order_relaxed) &
+              (RARELY | WASTED_WAIT)) != 0;
     return n;
 }
 
 /* Another prefix may take over the row in the meantime. Then the length of a single lease is wrong. */
-uint32_t fill_profiles_lease_ms(const struct fill_profiles *h, struct prefix prefix,
+uint32_t fill_profiles_lease_ms(const struct fill_profiles *table, struct prefix prefix,
                                 const struct fill_profiles_bounds *b)
 {
-    const struct row *r = row_of(h, prefix_together(prefix));
+    const struct row *r = row_of(table, prefix_together(prefix));
     uint32_t seen = atomic_load_explicit(&r->seen, memory_order_relaxed);
     uint64_t ms = 0;
 
@@ -206,16 +206,16 @@ static void forget(struct row *r)
 }
 
 /* Locks the stripe of a prefix, and returns its row. If it has none, replaces the oldest row of its set. */
-static struct row *begin(struct fill_profiles *h, struct prefix prefix)
+static struct row *begin(struct fill_profiles *table, struct prefix prefix)
 {
     struct place p = place_of(prefix);
-    struct stripe *s = &h->stripes[p.set % STRIPES];
-    struct row *set = h->rows[p.set], *r;
+    struct stripe *s = &table->stripes[p.set % STRIPES];
+    struct row *set = table->rows[p.set], *r;
     int way;
 
     pthread_mutex_lock(&s->lock);
     s->notes++;
-    way = way_of(h, p);
+    way = way_of(table, p);
     if (way < 0) {
         way = 0;
         for (int i = 1; i < WAYS; i++) {
@@ -238,8 +238,8 @@ static uint32_t judge(const struct row *r)
     uint32_t repeats = r->filled == 0 ? r->repeats : 0, judged = r->sent > 0 ? r->sent + repeats : 0;
     uint32_t all = r->sent + r->young[0] + r->young[1] + repeats;
     uint32_t sent = judged < SOME && all > judged + FETCHING_COUNTED ? all - FETCHING_COUNTED : judged;
-    bool never =
-        r->filled == 0 ? all >= MANY || r->vain >= VAIN_UNKNOWN : r->vain >= VAIN_SURE && r->filled * 8 < all;
+    bool never = r->filled == 0 ? all >= MANY || r->wasted >= WASTED_UNKNOWN
+                                : r->wasted >= WASTED_SURE && r->filled * 8 < all;
 
     if (r->filled * 3 >= sent * 2)
         return r->filled >= FEW ? FILLED : 0;
@@ -250,7 +250,8 @@ static uint32_t judge(const struct row *r)
  * publishes the result for readers without the lock. */
 static uint32_t end(struct row *r)
 {
-    uint32_t flags = (r->twice > TWICE_SURE ? LOOKS_TWICE : 0) | (r->strays >= STRAYS_SURE ? POOLED : 0);
+    uint32_t flags =
+        (r->twice > TWICE_SURE ? LOOKS_TWICE : 0) | (r->unmatched >= UNMATCHED_SURE ? POOLED : 0);
 
     if (r->sent + r->filled >= FULL * 2) {
         r->sent /= 2;
@@ -259,10 +260,10 @@ static uint32_t end(struct row *r)
         r->young[1] /= 2;
     }
     flags |= judge(r) | (r->tagged ? TAGGED : 0);
-    if ((flags & FILLED) || r->vain > 0)
+    if ((flags & FILLED) || r->wasted > 0)
         flags |= MEASURED;
-    if (r->vain >= (flags & FILLED ? VAIN_SURE : VAIN_UNKNOWN))
-        flags |= IN_VAIN;
+    if (r->wasted >= (flags & FILLED ? WASTED_SURE : WASTED_UNKNOWN))
+        flags |= WASTED_WAIT;
     atomic_store_explicit(&r->flags, flags, memory_order_relaxed);
     pthread_mutex_unlock(&r->stripe->lock);
     return flags;
@@ -279,13 +280,13 @@ static bool is_single_key(struct prefix prefix)
 /* Returns true if many misses were sampled, and nearly all of them were filled. */
 static bool is_settled(const struct row *r)
 {
-    return r->filled >= MANY * 2 && r->vain == 0 && r->sent <= r->filled + r->filled / 8;
+    return r->filled >= MANY * 2 && r->wasted == 0 && r->sent <= r->filled + r->filled / 8;
 }
 
 /* Counts a sample, and begins a new period if it is time. */
 static void count_sample(struct row *r, instant steady)
 {
-    if (r->period.ms == 0 || since(steady, r->period).ms >= MAX_WAIT_MS) {
+    if (r->period.ms == 0 || since(steady, r->period).ms >= PERIOD_MS) {
         r->sent += r->young[1];
         r->young[1] = r->young[0];
         r->young[0] = r->samples = 0;
@@ -297,21 +298,21 @@ static void count_sample(struct row *r, instant steady)
 
 /* Counts a client that was sent to load a key. It counts only after a while, because its value may still
  * come. */
-void fill_profiles_sent(struct fill_profiles *h, struct prefix prefix, bool repeats, instant steady)
+void fill_profiles_sent(struct fill_profiles *table, struct prefix prefix, bool repeats, instant steady)
 {
-    struct row *r = begin(h, prefix);
+    struct row *r = begin(table, prefix);
 
     count_sample(r, steady);
     r->young[0] += !repeats;
     r->repeats += repeats && r->repeats < MANY;
     end(r);
     if (is_single_key(prefix))
-        fill_profiles_sent(h, prefix_none(), repeats, steady);
+        fill_profiles_sent(table, prefix_none(), repeats, steady);
 }
 
-void fill_profiles_moved(struct fill_profiles *h, struct prefix prefix, unsigned misses)
+void fill_profiles_moved(struct fill_profiles *table, struct prefix prefix, unsigned misses)
 {
-    struct row *r = begin(h, prefix);
+    struct row *r = begin(table, prefix);
 
     for (unsigned i = 0; i < misses; i++) {
         uint32_t *latest = r->young[0] > 0 ? &r->young[0] : r->young[1] > 0 ? &r->young[1] : &r->sent;
@@ -321,28 +322,28 @@ void fill_profiles_moved(struct fill_profiles *h, struct prefix prefix, unsigned
     r->repeats = 0;
     end(r);
     if (is_single_key(prefix))
-        fill_profiles_moved(h, prefix_none(), misses);
+        fill_profiles_moved(table, prefix_none(), misses);
 }
 
 static uint32_t limited_by(uint32_t ms, uint32_t other_ms)
 {
-    uint32_t most = other_ms > TOOK_LONG_MS / 2 ? other_ms * 2 : TOOK_LONG_MS;
+    uint32_t max_ms = other_ms > TOOK_LONG_MS / 2 ? other_ms * 2 : TOOK_LONG_MS;
 
-    return ms < most ? ms : most;
+    return ms < max_ms ? ms : max_ms;
 }
 
 /* One slow query must not stop clients from waiting for the next ones. So a shorter time counts for more. A
  * time that may include a wait must not make the next waits much longer. */
 static uint32_t average(uint32_t before, const struct fill_sample *sample)
 {
-    uint32_t took_ms = (uint32_t)sample->took.ms, most = before + before / 4 + 1;
+    uint32_t took_ms = (uint32_t)sample->took.ms, max_ms = before + before / 4 + 1;
 
     if (before == 0)
         return took_ms + (took_ms == 0);
     if (took_ms < before)
         return (limited_by(before, took_ms) + took_ms + 1) / 2;
-    if (sample->unsure)
-        return took_ms < most ? took_ms : most;
+    if (sample->includes_wait)
+        return took_ms < max_ms ? took_ms : max_ms;
     return before + ((limited_by(took_ms, before) - before) >> TOOK_SHIFT);
 }
 
@@ -360,9 +361,9 @@ static uint32_t p99_of(const struct row *r, uint32_t seen)
     return 0;
 }
 
-void fill_profiles_took(struct fill_profiles *h, struct prefix prefix, uint32_t took_ms, instant steady)
+void fill_profiles_took(struct fill_profiles *table, struct prefix prefix, uint32_t took_ms, instant steady)
 {
-    struct row *r = begin(h, prefix_together(prefix));
+    struct row *r = begin(table, prefix_together(prefix));
     uint32_t seen = atomic_load_explicit(&r->seen, memory_order_relaxed);
 
     count_sample(r, steady);
@@ -371,8 +372,8 @@ void fill_profiles_took(struct fill_profiles *h, struct prefix prefix, uint32_t 
         for (unsigned i = 0; i < BINS; i++)
             seen += r->bins[i] /= 2;
     }
-    if (since(steady, r->strayed_at).ms >= MEMORY_MS)
-        r->strays = 0;
+    if (since(steady, r->unmatched_at).ms >= MEMORY_MS)
+        r->unmatched = 0;
     if (took_ms > atomic_load_explicit(&r->slowest_ms, memory_order_relaxed) ||
         since(steady, r->slowest_at).ms >= MEMORY_MS) {
         atomic_store_explicit(&r->slowest_ms, took_ms, memory_order_relaxed);
@@ -387,71 +388,72 @@ void fill_profiles_took(struct fill_profiles *h, struct prefix prefix, uint32_t 
 /* ---- values that follow a miss ---- */
 
 /* Learns from a value that a client has stored after a miss. */
-void fill_profiles_filled(struct fill_profiles *h, struct prefix prefix, const struct fill_sample *sample)
+void fill_profiles_filled(struct fill_profiles *table, struct prefix prefix, const struct fill_sample *sample)
 {
-    struct row *r = begin(h, prefix);
+    struct row *r = begin(table, prefix);
     uint32_t before = atomic_load_explicit(&r->took_ms, memory_order_relaxed);
 
     /* The later values of a crowd say little, because many queries at once make the database slow. */
     if (sample->measures)
         atomic_store_explicit(&r->took_ms, average(before, sample), memory_order_relaxed);
     if (sample->answers > 0 && r->filled < FEW &&
-        atomic_load_explicit(&h->tries, memory_order_relaxed) < TRIES)
-        atomic_fetch_add_explicit(&h->tries, 1, memory_order_relaxed);
+        atomic_load_explicit(&table->tries, memory_order_relaxed) < TRIES)
+        atomic_fetch_add_explicit(&table->tries, 1, memory_order_relaxed);
     r->filled += sample->answers;
     r->tagged |= sample->tagged;
-    if (sample->gains || r->vain >= VAIN_SURE)
-        r->vain -= r->vain > 0;
-    if (sample->looked_twice && r->twice < TWICE_MOST)
+    if (sample->gains || r->wasted >= WASTED_SURE)
+        r->wasted -= r->wasted > 0;
+    if (sample->looked_twice && r->twice < TWICE_MAX)
         r->twice += TWICE_STEP;
-    else if (sample->strayed && r->twice > 0) /* the connection may have served another thread */
+    else if (sample->unmatched && r->twice > 0) /* the connection may have served another thread */
         r->twice--;
     end(r);
     if (is_single_key(prefix))
-        fill_profiles_filled(h, prefix_none(), sample);
+        fill_profiles_filled(table, prefix_none(), sample);
 }
 
-void fill_profiles_note_sign(struct fill_profiles *h, struct prefix prefix, const struct fetching_value *v,
-                             instant steady)
+void fill_profiles_note_sign(struct fill_profiles *table, struct prefix prefix,
+                             const struct fetching_value *v, instant steady)
 {
     struct place p = place_of(prefix_together(prefix));
-    int way = way_of(h, p);
+    int way = way_of(table, p);
     struct lock_evidence before, next;
 
     if (way < 0)
         return;
-    before = h->rows[p.set][way].lock;
+    before = table->rows[p.set][way].lock;
     do
         next = own_lock_learn(before, v, steady);
     while (memcmp(&next, &before, sizeof next) != 0 &&
-           !atomic_compare_exchange_weak(&h->rows[p.set][way].lock, &before, next));
+           !atomic_compare_exchange_weak(&table->rows[p.set][way].lock, &before, next));
 }
 
-void fill_profiles_strayed(struct fill_profiles *h, struct prefix prefix, bool was_writer, instant steady)
+void fill_profiles_unmatched(struct fill_profiles *table, struct prefix prefix, bool was_writer,
+                             instant steady)
 {
-    struct row *r = begin(h, prefix_together(prefix));
+    struct row *r = begin(table, prefix_together(prefix));
 
     if (was_writer) {
-        r->strays -= r->strays > 0;
+        r->unmatched -= r->unmatched > 0;
     } else {
-        r->strays += r->strays < STRAYS_MOST;
-        r->strayed_at = steady;
+        r->unmatched += r->unmatched < UNMATCHED_MAX;
+        r->unmatched_at = steady;
     }
     end(r);
 }
 
-bool fill_profiles_vain(struct fill_profiles *h, struct prefix prefix, instant steady)
+bool fill_profiles_wasted_wait(struct fill_profiles *table, struct prefix prefix, instant steady)
 {
-    struct row *r = begin(h, prefix);
+    struct row *r = begin(table, prefix);
     uint32_t before = atomic_load_explicit(&r->flags, memory_order_relaxed);
-    int64_t apart_ms = judge(r) == FILLED ? VAIN_APART_MS : VAIN_UNKNOWN_APART_MS;
+    int64_t apart_ms = judge(r) == FILLED ? WASTED_APART_MS : WASTED_UNKNOWN_APART_MS;
 
-    if (r->vain < VAIN_SURE && (r->vain_at.ms == 0 || since(steady, r->vain_at).ms >= apart_ms)) {
-        r->vain_at = steady;
+    if (r->wasted < WASTED_SURE && (r->wasted_at.ms == 0 || since(steady, r->wasted_at).ms >= apart_ms)) {
+        r->wasted_at = steady;
         if (r->filled == 0)
-            atomic_fetch_sub_explicit(&h->tries, 1, memory_order_relaxed);
-        if (++r->vain == VAIN_SURE)
-            r->vain = VAIN;
+            atomic_fetch_sub_explicit(&table->tries, 1, memory_order_relaxed);
+        if (++r->wasted == WASTED_SURE)
+            r->wasted = WASTED_PENALTY;
     }
-    return end(r) & ~before & IN_VAIN;
+    return end(r) & ~before & WASTED_WAIT;
 }

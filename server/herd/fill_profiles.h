@@ -34,7 +34,7 @@ struct fill_profile {
     bool never;  /* clients store nearly no values, even if those of the latest misses will still come */
     /* Clients have waited in vain, so no request should wait for a while. Perhaps they lock a key and read it
      * again before they load it: then they wait for themselves. */
-    bool in_vain;
+    bool wasted_wait;
     bool
         looks_twice; /* the same, but over the same connection, so that the node recognises the second read */
     bool tagged;     /* values have come with tags */
@@ -74,15 +74,15 @@ struct fill_sample {
     /* How many of the misses that count this value answers. All clients of a herd store their values at
      * nearly the same time. If one comes later, its client has probably not asked for the key at all. */
     unsigned answers;
-    bool teaches;      /* the load was chosen as a sample, or it was unusual */
-    bool tagged;       /* the value has tags */
-    bool looked_twice; /* the client that stored it has read the key twice */
-    bool strayed;      /* the client that stored it is not one that missed the key */
-    bool reread;       /* a connection that was loading the key has also waited for it, as in a pool */
-    bool first;        /* it is the first value of the load */
-    bool measures;     /* the same, and `took` says something about the kind */
-    bool gains;        /* it has paid to wait for this value */
-    bool unsure;       /* its client has probably waited, so `took` may be too long */
+    bool teaches;       /* the load was chosen as a sample, or it was unusual */
+    bool tagged;        /* the value has tags */
+    bool looked_twice;  /* the client that stored it has read the key twice */
+    bool unmatched;     /* the client that stored it is not one that missed the key */
+    bool reread;        /* a connection that was loading the key has also waited for it, as in a pool */
+    bool first;         /* it is the first value of the load */
+    bool measures;      /* the same, and `took` says something about the kind */
+    bool gains;         /* it has paid to wait for this value */
+    bool includes_wait; /* its client has probably waited, so `took` may be too long */
 };
 void fill_profiles_filled(struct fill_profiles *fill_profiles, struct prefix prefix,
                           const struct fill_sample *sample);
@@ -91,10 +91,10 @@ void fill_profiles_note_sign(struct fill_profiles *fill_profiles, struct prefix 
                              const struct fetching_value *value, instant steady);
 /* Call this when a value has come over a connection that had not missed the key. If such a value turns out to
  * have been a writer's, call it again with `was_writer`. */
-void fill_profiles_strayed(struct fill_profiles *fill_profiles, struct prefix prefix, bool was_writer,
-                           instant steady);
+void fill_profiles_unmatched(struct fill_profiles *fill_profiles, struct prefix prefix, bool was_writer,
+                             instant steady);
 /* Call this when a request has waited for a value that did not come in time. Returns true if no request waits
  * for such keys from now on. */
-bool fill_profiles_vain(struct fill_profiles *fill_profiles, struct prefix prefix, instant steady);
+bool fill_profiles_wasted_wait(struct fill_profiles *fill_profiles, struct prefix prefix, instant steady);
 
 #endif

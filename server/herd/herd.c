@@ -126,7 +126,7 @@ static uint32_t next_takeover_ms(const struct exec *x, const struct store_edit *
 
     if (ms == 0)
         return usual_ms;
-    return (uint32_t)least(ms > default_ms ? ms : default_ms, STORE_LEASE_MAX_MS);
+    return (uint32_t)min_i64(ms > default_ms ? ms : default_ms, STORE_LEASE_MAX_MS);
 }
 
 /* Returns false if another client loads the key, or if there is no place for another fetch. Otherwise, take
@@ -291,7 +291,7 @@ static void left(struct server *server, struct waiter *w)
     w->has_paused = false;
 }
 
-static void joint_keys_now(struct exec *x, struct waiter *w, const struct store_edit *edit)
+static void count_joined(struct exec *x, struct waiter *w, const struct store_edit *edit)
 {
     changes_want_here(x->server, CHANGES_HERD, edit);
     if ((w->tally = herd_tally(x->server, herd_name(edit))) != NULL)
@@ -317,10 +317,10 @@ static bool give_up(struct exec *x)
 /* Lets a request wait outside the queue, because its client may have disconnected. The first request of a
  * queue has to load the value if no other client does, so no request may wait behind this one. Instead, it
  * regularly checks whether there is a value. */
-static bool wait_apart(struct exec *x, uint32_t most_ms)
+static bool wait_apart(struct exec *x, uint32_t wait_ms)
 {
     leave(x->server, &x->session->waiter);
-    exec_park_look(x, (span){most_ms}, after(x->steady, (span){HUNG_UP_LOOK_MS}));
+    exec_park_look(x, (span){wait_ms}, after(x->steady, (span){HUNG_UP_LOOK_MS}));
     return true;
 }
 
@@ -333,20 +333,20 @@ static instant look_for_takeover(const struct exec *x, const struct store_edit *
     return is_before(end, look) ? end : look;
 }
 
-bool herd_wait(struct exec *x, const struct store_edit *edit, uint32_t most_ms, struct limit *places,
+bool herd_wait(struct exec *x, const struct store_edit *edit, uint32_t wait_ms, struct limit *places,
                instant look, bool looks)
 {
     struct session *s = x->session;
     struct waiter *w = &s->waiter;
     bool again = exec_outcome(x) != PARK_FRESH, joined;
-    instant limit = after(again ? s->parked_first : x->steady, (span){most_ms});
+    instant limit = after(again ? s->parked_first : x->steady, (span){wait_ms});
     enum waiters_answer answer;
 
     if (!exec_may_wait_for_fill(x) || !is_before(x->steady, limit) || exec_outcome(x) == PARK_TIMED_OUT ||
         exec_outcome(x) == PARK_UNBLOCKED)
         return give_up(x);
     if (s->hung_up)
-        return wait_apart(x, most_ms);
+        return wait_apart(x, wait_ms);
     if (!waiters_is_at(w, edit->key.hash, edit->key.db))
         leave(x->server, w); /* the request has waited for another one of its keys */
     if (!(joined = w->joined))
@@ -367,24 +367,24 @@ bool herd_wait(struct exec *x, const struct store_edit *edit, uint32_t most_ms, 
         return give_up(x);
     }
     if (!joined)
-        joint_keys_now(x, w, edit);
+        count_joined(x, w, edit);
     if (!again)
         HERD_COUNT(x, herd_parked, w->tally, parked);
     if (answer == WAITERS_FIRST && places != NULL)
-        look = limit_stand(places, edit->key.hash, edit->key.db, x->steady);
+        look = limit_enqueue(places, edit->key.hash, edit->key.db, x->steady);
     else if (answer == WAITERS_FIRST && !joined)
         look = look_for_takeover(x, edit, look);
-    exec_park_look(x, (span){most_ms}, looks || answer == WAITERS_FIRST ? look : (instant){0});
+    exec_park_look(x, (span){wait_ms}, looks || answer == WAITERS_FIRST ? look : (instant){0});
     return true;
 }
 
-bool herd_wait_held(struct exec *x, const struct store_edit *edit, uint32_t most_ms)
+bool herd_wait_held(struct exec *x, const struct store_edit *edit, uint32_t wait_ms)
 {
     struct limit *places = places_limit(x->server, herd_name(edit));
 
     if (places == NULL || herd_is_leased(x, edit) || protect_is_loaded(x, &edit->key))
-        return herd_wait(x, edit, most_ms, NULL, after(x->steady, herd_left(x, edit)), false);
-    return herd_wait(x, edit, most_ms, places, (instant){0}, false);
+        return herd_wait(x, edit, wait_ms, NULL, after(x->steady, herd_left(x, edit)), false);
+    return herd_wait(x, edit, wait_ms, places, (instant){0}, false);
 }
 
 static uint32_t count_waiters(void *waiters, uint64_t key, uint8_t db)

@@ -61,20 +61,20 @@ void herd_note_late(struct exec *x, struct slice name);
 void herd_note_stale_served(struct exec *x, struct slice name);
 
 /* Lets the request wait for a key that another client loads. The wait ends when the key has a value, when the
- * fetch has ended without one, or when most_ms have passed since the request first began to wait. Call this
+ * fetch has ended without one, or when wait_ms have passed since the request first began to wait. Call this
  * while the edit of the key is open, so that no change is missed. Then end the edit, write no reply, and
  * return.
  *
- * Returns false if the request must be answered without the value: it has already waited for most_ms, too
+ * Returns false if the request must be answered without the value: it has already waited for wait_ms, too
  * many requests are waiting, or it may not wait here (MULTI).
  *
  * If there is no value at `look`, the first waiting request is executed again, and may load the key. The
  * other requests go on waiting. If `looks` is true, this request is executed again, whether it is the first
  * or not. If `places` is not NULL, no client loads the key yet, and the request waits for its turn there. */
-bool herd_wait(struct exec *x, const struct store_edit *edit, uint32_t most_ms, struct limit *places,
+bool herd_wait(struct exec *x, const struct store_edit *edit, uint32_t wait_ms, struct limit *places,
                instant look, bool looks);
 /* The same after LEASE_HELD. */
-bool herd_wait_held(struct exec *x, const struct store_edit *edit, uint32_t most_ms);
+bool herd_wait_held(struct exec *x, const struct store_edit *edit, uint32_t wait_ms);
 
 /* ---- called by dispatch.c, net/ and changes.c ---- */
 

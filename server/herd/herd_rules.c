@@ -28,12 +28,12 @@ enum { WORDS_MAX = 3 };
 static const struct setting {
     const char *name;
     size_t at;
-    uint32_t least, most;
+    uint32_t min, max;
     const char *choices, *words[WORDS_MAX]; /* the index of a word is its value */
 } settings[] = {
-    {"park", AT(park_ms), .most = RULES_PARK_MAX_MS},
-    {"lease", AT(lease_ms), .least = 1, .most = STORE_LEASE_MAX_MS},
-    {"grace", AT(grace_ms), .most = INT32_MAX},
+    {"park", AT(park_ms), .max = RULES_PARK_MAX_MS},
+    {"lease", AT(lease_ms), .min = 1, .max = STORE_LEASE_MAX_MS},
+    {"grace", AT(grace_ms), .max = INT32_MAX},
     {"early", AT(early), .choices = "on or off", {[EARLY_OFF] = "off", [EARLY_ON] = "on"}},
     {"reload", AT(reloads), .choices = "on or off", {"off", "on"}},
     {"lock", AT(lock), .choices = "auto, own or none", {"auto", "own", "none"}},
@@ -61,8 +61,8 @@ static bool set_field(struct herd_rule *rule, const struct setting *s, struct sl
             n++;
         if (n == WORDS_MAX)
             return refuse(why, number, "%s is %s, not '%.*s'", s->name, s->choices, QUOTED(value));
-    } else if (!slice_to_i64(value, &n) || n < s->least || n > s->most) {
-        return refuse(why, number, "%s takes %u to %u milliseconds, not '%.*s'", s->name, s->least, s->most,
+    } else if (!slice_to_i64(value, &n) || n < s->min || n > s->max) {
+        return refuse(why, number, "%s takes %u to %u milliseconds, not '%.*s'", s->name, s->min, s->max,
                       QUOTED(value));
     }
     *(uint32_t *)(void *)((char *)rule + s->at) = (uint32_t)n;
@@ -77,8 +77,8 @@ static bool set_fetches(struct herd_rule *rule, struct slice value, unsigned num
         rule->fetches = LIMIT_AUTO;
         return true;
     }
-    if (!slice_to_i64(value, &n) || n < 0 || n > LIMIT_MOST)
-        return refuse(why, number, "fetches is auto or 0 to %d, not '%.*s'", LIMIT_MOST, QUOTED(value));
+    if (!slice_to_i64(value, &n) || n < 0 || n > LIMIT_MAX)
+        return refuse(why, number, "fetches is auto or 0 to %d, not '%.*s'", LIMIT_MAX, QUOTED(value));
     rule->fetches = (uint32_t)n;
     return true;
 }

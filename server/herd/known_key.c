@@ -9,12 +9,12 @@ enum {
      * same new session must not wait for each other. */
     FIRST = 3,
     FIRST_UNKNOWN = 8, /* the same, while the node does not know yet whether clients store such keys */
-    LATE_LEAST_MS = 10,
+    LATE_MIN_MS = 10,
     LATE_UNKNOWN_MS = 100,
     MAX_WAIT_UNKNOWN_MS = 200,
     PARK_SHORT_MS = 1000, /* a longer `park` says that some loads are slow */
     COMMIT_MS = 1000,     /* so long after a delete, its change may not be visible yet */
-    LOST_LEAST_MS = 1000, /* no fetch counts as lost before this time */
+    LOST_MIN_MS = 1000,   /* no fetch counts as lost before this time */
 };
 
 const struct herd_rule *known_rule(const struct server *server, struct slice name)
@@ -75,7 +75,7 @@ static uint32_t turn_of(const struct exec *x)
 int64_t known_max_wait_ms(const struct exec *x, const struct herd_rule *rule)
 {
     uint32_t ms = max_wait_ms(x);
-    bool is_hasty = ms < MAX_WAIT_MOST_MS || x->session->dialect != DIALECT_RESP;
+    bool is_hasty = ms < MAX_WAIT_USUAL_MS || x->session->dialect != DIALECT_RESP;
 
     return rule == NULL || (is_hasty && !rule->names_park) ? ms : rule->park_ms;
 }
@@ -87,9 +87,9 @@ static int64_t lease_ms(struct exec *x, const struct known *k)
 
 static int64_t lost_ms(const struct exec *x, int64_t lease)
 {
-    int64_t ms = least(lease * FETCHING_LOST_AFTER, option_live(x->options, lease_max_ms));
+    int64_t ms = min_i64(lease * FETCHING_LOST_AFTER, option_live(x->options, lease_max_ms));
 
-    return ms > LOST_LEAST_MS ? ms : LOST_LEAST_MS;
+    return ms > LOST_MIN_MS ? ms : LOST_MIN_MS;
 }
 
 int64_t protect_lost_ms(struct exec *x, struct slice name)
@@ -102,19 +102,19 @@ int64_t protect_lost_ms(struct exec *x, struct slice name)
 void known_wait_longer(struct fetching_by *by, int64_t ms)
 {
     by->late.ms = ms > by->late.ms ? ms : by->late.ms;
-    by->most = by->late.ms > by->most.ms ? by->late : by->most;
+    by->lost_after = by->late.ms > by->lost_after.ms ? by->late : by->lost_after;
 }
 
 /* Returns how long a learned lease lasts at least. Until a value has come, `park` is the best hint at how
  * long a load takes. A long `park` also says that readers should wait for slow keys, however rare these are.
  */
-static int64_t least_lease_ms(const struct herd_rule *rule, const struct fill_profile *fill_profile)
+static int64_t min_lease_ms(const struct herd_rule *rule, const struct fill_profile *fill_profile)
 {
     if (fill_profile->took_ms == 0)
         return rule->park_ms / 2;
     if (rule->park_ms <= PARK_SHORT_MS)
         return 0;
-    return least((int64_t)fill_profile->slowest_ms * 2, rule->park_ms * 3 / 4);
+    return min_i64((int64_t)fill_profile->slowest_ms * 2, rule->park_ms * 3 / 4);
 }
 
 static uint8_t address_hash_of(const struct exec *x)
@@ -140,12 +140,12 @@ static void apply_rule(const struct exec *x, const struct known *k, int64_t leas
     if (k->rule->has_pool)
         by->for_itself = by->max_wait;
     else if (by->expects_slow && waiters_count(x->server->herd->waiters, by->key, by->db) > 1)
-        by->for_itself.ms = least(by->max_wait.ms, PARK_SHORT_MS) / 2;
+        by->for_itself.ms = min_i64(by->max_wait.ms, PARK_SHORT_MS) / 2;
     /* LATE_UNKNOWN_MS is short in case the read blocks its own value, which a large pool rules out. */
     if (k->rule->has_pool && k->fill_profile.took_ms == 0 && by->max_wait.ms / 2 > by->brief.ms)
         by->brief.ms = by->max_wait.ms / 2;
     known_wait_longer(by,
-                      by->backs_off ? least(least_lease_ms(k->rule, &k->fill_profile), by->longest.ms) : 0);
+                      by->backs_off ? min_i64(min_lease_ms(k->rule, &k->fill_profile), by->longest.ms) : 0);
 }
 
 struct fetching_by known_fetch(struct exec *x, const struct key *key, const struct store_tags *tags,
@@ -155,32 +155,33 @@ struct fetching_by known_fetch(struct exec *x, const struct key *key, const stru
     const struct fill_profile *fill_profile = &k->fill_profile;
     int64_t max_wait = known_max_wait_ms(x, rule);
     int64_t lease = lease_ms(x, k);
-    int64_t brief = (int64_t)fill_profile->took_ms * 2 + LATE_LEAST_MS;
+    int64_t brief = (int64_t)fill_profile->took_ms * 2 + LATE_MIN_MS;
 
     if (brief < LATE_UNKNOWN_MS && (!fill_profile->filled || fill_profile->took_ms == 0))
         brief = LATE_UNKNOWN_MS;
-    struct fetching_by by = {
-        .key = key->hash,
-        .name = known_name(x, key),
-        .db = key->db,
-        .tagged = tags != NULL && tags->len > 0,
-        .client = places_owner(x),
-        .drops = store_last_drop(x->store),
-        .dropped = store_last_drop_of(x->store, key, tags),
-        .turn = turn_of(x),
-        /* On a busy machine, this turn may have begun long ago. Then a value would seem
-         * to come as soon as it was missed. */
-        .now = clock_steady(),
-        .first = fill_profile->filled ? FIRST : FIRST_UNKNOWN,
-        .late = {brief},
-        .brief = {brief},
-        .most = {lost_ms(x, lease)},
-        .took = {fill_profile->measured ? fill_profile->took_ms : 0},
-        .teaches = !fill_profile->busy,
-        .max_wait = {rule != NULL || fill_profile->filled ? max_wait : least(max_wait, MAX_WAIT_UNKNOWN_MS)},
-        .waits = x->session->waiter.joined,
-        .began = x->session->parked_first,
-        .looks_twice = fill_profile->looks_twice};
+    struct fetching_by by = {.key = key->hash,
+                             .name = known_name(x, key),
+                             .db = key->db,
+                             .tagged = tags != NULL && tags->len > 0,
+                             .client = places_owner(x),
+                             .drops = store_last_drop(x->store),
+                             .dropped = store_last_drop_of(x->store, key, tags),
+                             .turn = turn_of(x),
+                             /* On a busy machine, this turn may have begun long ago. Then a value would seem
+                              * to come as soon as it was missed. */
+                             .now = clock_steady(),
+                             .first = fill_profile->filled ? FIRST : FIRST_UNKNOWN,
+                             .late = {brief},
+                             .brief = {brief},
+                             .lost_after = {lost_ms(x, lease)},
+                             .took = {fill_profile->measured ? fill_profile->took_ms : 0},
+                             .teaches = !fill_profile->busy,
+                             .max_wait = {rule != NULL || fill_profile->filled
+                                              ? max_wait
+                                              : min_i64(max_wait, MAX_WAIT_UNKNOWN_MS)},
+                             .waits = x->session->waiter.joined,
+                             .began = x->session->parked_first,
+                             .looks_twice = fill_profile->looks_twice};
 
     if (by.dropped != 0) /* so it is a copy, whose slow loads must be told apart, too */
         by.longest.ms = option_live(x->options, lease_max_ms);

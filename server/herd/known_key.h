@@ -44,7 +44,7 @@ bool protect_send_ahead(struct exec *x, const struct key *key, const struct know
  * it. */
 bool protect_send_again(struct exec *x, const struct key *key, const struct known *known);
 
-static inline int64_t least(int64_t a, int64_t b)
+static inline int64_t min_i64(int64_t a, int64_t b)
 {
     return a < b ? a : b;
 }

@@ -18,7 +18,7 @@ bool protect_has_missed(const struct exec *x, const struct key *key)
            misses_find(misses_owner(x->session, x->asked), key->hash, places_owner(x)) != NULL;
 }
 
-bool protect_is_in_doubt_slow(const struct exec *x, const struct key *key)
+bool protect_has_uncounted_slow(const struct exec *x, const struct key *key)
 {
     struct forgotten_load load = loads_uncounted(x->worker, key);
 
@@ -39,15 +39,16 @@ static bool is_explained(const struct fetching *f, const struct fetching_by *by,
                          const struct fetching_value *v, bool is_shared, instant uncounted_until)
 {
     if (is_shared && by->own != OWN_UNKNOWN &&
-        since(uncounted_until, by->now).ms > by->longest.ms - by->most.ms && !is_presumed_deleted(f, by))
+        since(uncounted_until, by->now).ms > by->longest.ms - by->lost_after.ms &&
+        !is_presumed_deleted(f, by))
         return false;
-    return (load_cases[v->state].ends_fetch && (!v->sample.strayed || is_shared)) ||
+    return (load_cases[v->state].ends_fetch && (!v->sample.unmatched || is_shared)) ||
            (by->own == OWN_FRESH && !by->own_dropped);
 }
 
 /* Returns true if the value may come from a load that the node does not count, and that was overtaken. */
-static bool is_doubtful(const struct exec *x, const struct key *key, const struct fetching_by *by,
-                        const struct fetching_value *v, bool is_shared)
+static bool may_be_uncounted(const struct exec *x, const struct key *key, const struct fetching_by *by,
+                             const struct fetching_value *v, bool is_shared)
 {
     struct forgotten_load load = loads_uncounted(x->worker, key);
 
@@ -111,16 +112,16 @@ static void learn(struct exec *x, const struct store_edit *edit, const struct kn
         advice_note(&h->advice, herd_name(edit), cause);
     cause.reason = v->crowd == CROWD_BLOCKED                              ? ADVICE_CONNECTIONS
                    : !fetching_fits(v->sample.took.ms, cause.max_wait_ms) ? ADVICE_SLOW
-                                                                          : ADVICE_IN_VAIN;
-    if (cause.reason == ADVICE_IN_VAIN && k->rule == NULL &&
+                                                                          : ADVICE_WASTED_WAITS;
+    if (cause.reason == ADVICE_WASTED_WAITS && k->rule == NULL &&
         known_was_just_deleted(x, &edit->key, v->last_miss))
         cause.reason = ADVICE_DELETED;
     if (v->crowd != CROWD_NONE && cause.max_wait_ms > 0 &&
-        (cause.reason != ADVICE_IN_VAIN || (k->fill_profile.filled && k->fill_profile.in_vain)))
+        (cause.reason != ADVICE_WASTED_WAITS || (k->fill_profile.filled && k->fill_profile.wasted_wait)))
         advice_note(&h->advice, herd_name(edit), cause);
     if (v->sample.teaches)
         fill_profiles_filled(h->fill_profiles, k->prefix, &v->sample);
-    if (v->sample.strayed && x->asked == NULL)
+    if (v->sample.unmatched && x->asked == NULL)
         x->session->is_pooled = true;
 }
 
@@ -131,9 +132,9 @@ static void learn_pools(struct exec *x, const struct known *k, const struct fetc
     bool is_surplus = v->state == LOAD_SURPLUS || v->state == LOAD_HIDES_WRITE;
 
     if (is_surplus ||
-        (v->sample.strayed && pools_is_reader(x->server->herd->fetching->pools, places_owner(x)) &&
+        (v->sample.unmatched && pools_is_reader(x->server->herd->fetching->pools, places_owner(x)) &&
          (v->sample.teaches || !k->fill_profile.pooled)))
-        fill_profiles_strayed(x->server->herd->fill_profiles, k->prefix, is_surplus, x->steady);
+        fill_profiles_unmatched(x->server->herd->fill_profiles, k->prefix, is_surplus, x->steady);
 }
 
 /* Records how long the fetch took, and returns it. `own` is NULL if the connection has not missed the key. */
@@ -150,7 +151,7 @@ static uint32_t note_took(struct exec *x, const struct known *k, const struct fe
     if (exact ? v->sample.teaches || !k->fill_profile.busy || took > k->fill_profile.slowest_ms
               : v->sample.teaches && (v->sample.first || k->rule == NULL))
         fill_profiles_took(x->server->herd->fill_profiles, k->prefix, took, x->steady);
-    return is_own ? took : (uint32_t)least(v->slowest.ms, option_live(x->options, lease_max_ms));
+    return is_own ? took : (uint32_t)min_i64(v->slowest.ms, option_live(x->options, lease_max_ms));
 }
 
 static void accept_fill(struct exec *x, struct store_edit *edit, struct store_value *value,
@@ -185,7 +186,7 @@ static bool may_be_loaded(const struct fetching *f, const struct fetching_by *by
                           const struct fetching_value *v)
 {
     return load_cases[v->state].ends_fetch &&
-           (!v->sample.strayed || v->sample.reread || by->pooled ||
+           (!v->sample.unmatched || v->sample.reread || by->pooled ||
             (by->own == OWN_UNKNOWN ? v->spare > 0 : pools_is_reader(f->pools, by->client)));
 }
 
@@ -209,16 +210,16 @@ enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, str
         return PROTECT_IN_TIME;
     by = known_fetch(x, &edit->key, value != NULL ? value->tags : NULL, &k);
     own = k.rule != NULL && take_miss(x, &edit->key, &by, &miss);
-    /* max-age promises more than a guess can keep, and it stores a doubtful value anyway */
+    /* max-age promises more than a guess can keep, and it stores an ambiguous value anyway */
     by.trusts = !by.limited && (k.rule != NULL || !x->session->is_pooled);
     by.replaces = edit->found && !is_there;
     by.partial = how == PROTECT_PART;
     by.waiting = waiters_count(h->waiters, by.key, edit->key.db);
     is_shared = fetching_is_shared(h->fetching, &by);
     v = fetching_stored(h->fetching, &by, value != NULL ? value->head : (struct slice){0});
-    /* A conditional store may take a lock or start a counter, so a mere doubt must not refuse it. */
+    /* A conditional store may take a lock or start a counter, so a forgotten load must not refuse it. */
     if (how == PROTECT_WHOLE && (k.rule != NULL || !by.limited) &&
-        is_doubtful(x, &edit->key, &by, &v, is_shared))
+        may_be_uncounted(x, &edit->key, &by, &v, is_shared))
         v.state = load_cases[v.state].if_forgotten;
     if (how == PROTECT_PART && k.rule == NULL && v.state == LOAD_STALE)
         v.state = LOAD_TOLERATED;
@@ -251,7 +252,7 @@ enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, str
         store_edit_deleted(edit); /* so the value lives only briefly, see groups/age_limits.h */
     /* In a pool, a reload of single fields looks like a write, and could undo a real one. */
     if (accepts && how != PROTECT_CONDITIONAL &&
-        !(by.partial && k.rule != NULL && (is_shared || v.sample.reread || v.sample.strayed)) &&
+        !(by.partial && k.rule != NULL && (is_shared || v.sample.reread || v.sample.unmatched)) &&
         !(edit->found && state_exists(edit->state)) && may_be_loaded(h->fetching, &by, &v))
         v.spare += reload_choose(x, &edit->key, &k, &by, &v);
     /* Except in a pool, the holder of a lock has missed the key twice over this connection. */
@@ -282,7 +283,7 @@ void protect_drop_slow(struct exec *x, struct store_edit *edit)
     }
     grace_ms = rule->grace_ms > 0 ? rule->grace_ms : (uint32_t)option_live(x->options, herd_grace_ms);
     if (edit->found && edit->expires.ms != 0)
-        grace_ms = least(grace_ms, since(edit->expires, edit->now).ms + rule->grace_ms);
+        grace_ms = min_i64(grace_ms, since(edit->expires, edit->now).ms + rule->grace_ms);
     (void)lease_invalidate(edit, (uint32_t)grace_ms);
 }
 

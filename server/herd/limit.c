@@ -6,14 +6,14 @@
 
 enum {
     ALL_SLOTS = 16384,
-    LINE_MOST = 16384, /* the most keys in the list; requests for other keys try again by themselves */
+    QUEUE_MAX = 16384, /* the most keys in the list; requests for other keys try again by themselves */
     FETCHES_KEPT = 4,  /* a place lasts as long as this many usual fetches */
-    PLACE_LEAST_MS = 50,
+    PLACE_MIN_MS = 50,
     LOOK_MS = 500, /* how often a request tries again if its key does not fit into the list */
     AUTO_FIRST = 16,
-    AUTO_LEAST = 4,
+    AUTO_MIN = 4,
     SMOOTHING = 8, /* of the average duration of a fetch */
-    TOOK_MOST_MS = 1000 * 1000,
+    TOOK_MAX_MS = 1000 * 1000,
 };
 
 struct place {
@@ -23,24 +23,24 @@ struct place {
     instant end;
 };
 
-struct wish {
+struct waiting_key {
     uint64_t key;
     uint8_t db;
 };
 
 struct limit {
     pthread_mutex_t lock;  /* zero bytes are an unlocked mutex */
-    uint32_t most;         /* as set by limit_set() */
+    uint32_t max;          /* as set by limit_set() */
     unsigned before, with; /* as set by limit_share() */
-    unsigned taken, line_len;
+    unsigned taken, queue_len;
     uint32_t rng;
     uint32_t usual_ms;    /* the current average duration of a fetch; 0: unknown */
     uint32_t quickest_ms; /* the duration when the origin has nothing else to do */
     uint32_t found;       /* the limit that `auto` has found */
     /* Number of fetches, and of requests without a place, since `auto` last changed the limit. */
     uint32_t fetched, hindered;
-    struct place places[LIMIT_MOST];
-    struct wish line[LINE_MOST];
+    struct place places[LIMIT_MAX];
+    struct waiting_key queue[QUEUE_MAX];
 };
 
 struct limit *limit_new(void)
@@ -60,11 +60,11 @@ void limit_free(struct limit **limit)
     *limit = NULL;
 }
 
-void limit_set(struct limit *l, uint32_t most)
+void limit_set(struct limit *l, uint32_t max)
 {
     LOCKED(&l->lock);
 
-    l->most = most;
+    l->max = max;
 }
 
 void limit_share(struct limit *l, unsigned before, unsigned with)
@@ -80,14 +80,14 @@ void limit_share(struct limit *l, unsigned before, unsigned with)
 /* Returns how many places belong to the first `slots` slots. */
 static uint32_t places_up_to(const struct limit *l, unsigned slots)
 {
-    return (uint32_t)(((uint64_t)l->most * slots + ALL_SLOTS / 2) / ALL_SLOTS);
+    return (uint32_t)(((uint64_t)l->max * slots + ALL_SLOTS / 2) / ALL_SLOTS);
 }
 
 static uint32_t places_here(const struct limit *l)
 {
     uint32_t here;
 
-    if (l->most == LIMIT_AUTO)
+    if (l->max == LIMIT_AUTO)
         return l->found; /* with `auto`, each node finds the limit for its own fetches */
     here = places_up_to(l, l->with) - places_up_to(l, l->before);
     return here > 0 ? here : 1;
@@ -145,7 +145,7 @@ static span length_of(const struct limit *l, span lease, bool learned)
 
     if (!learned || l->usual_ms == 0 || ms > lease.ms)
         return lease;
-    return (span){ms > PLACE_LEAST_MS ? ms : PLACE_LEAST_MS};
+    return (span){ms > PLACE_MIN_MS ? ms : PLACE_MIN_MS};
 }
 
 bool limit_take(struct limit *l, const struct limited_fetch *f, instant steady, span lease, bool learned)
@@ -182,8 +182,8 @@ static void find_number(struct limit *l)
     if (l->fetched < l->found)
         return;
     if (l->usual_ms <= 2 * l->quickest_ms + 1)
-        l->found += l->hindered > 0 && l->found < LIMIT_MOST;
-    else if (l->found > AUTO_LEAST)
+        l->found += l->hindered > 0 && l->found < LIMIT_MAX;
+    else if (l->found > AUTO_MIN)
         l->found -= l->found / 4;
     else
         l->quickest_ms = l->usual_ms;
@@ -193,8 +193,8 @@ static void find_number(struct limit *l)
 /* Notes how long a fetch took. With `fetches auto`, the limit follows from these times. */
 static void learn(struct limit *l, uint32_t took_ms)
 {
-    if (took_ms > TOOK_MOST_MS)
-        took_ms = TOOK_MOST_MS;
+    if (took_ms > TOOK_MAX_MS)
+        took_ms = TOOK_MAX_MS;
     if (l->usual_ms == 0)
         l->usual_ms = took_ms;
     else
@@ -235,15 +235,15 @@ unsigned limit_leave_all(struct limit *l, uint64_t owner)
 
 /* ---- the waiting list ---- */
 
-instant limit_stand(struct limit *l, uint64_t key, uint8_t db, instant steady)
+instant limit_enqueue(struct limit *l, uint64_t key, uint8_t db, instant steady)
 {
     instant look = {0};
     LOCKED(&l->lock);
 
     if (has_room(l, steady)) /* a place became free after the caller had found none */
         look = steady;
-    else if (l->line_len < LINE_MOST)
-        l->line[l->line_len++] = (struct wish){key, db};
+    else if (l->queue_len < QUEUE_MAX)
+        l->queue[l->queue_len++] = (struct waiting_key){key, db};
     else
         look = after(steady, (span){LOOK_MS});
     return look;
@@ -253,37 +253,37 @@ instant limit_stand(struct limit *l, uint64_t key, uint8_t db, instant steady)
  * otherwise. */
 static unsigned look_at(struct limit *l, unsigned nth)
 {
-    if (l->line_len <= LIMIT_LOOKS)
+    if (l->queue_len <= LIMIT_LOOKS)
         return nth;
     l->rng = l->rng * 1664525 + 1013904223;
-    return (unsigned)((uint64_t)l->rng * l->line_len >> 32);
+    return (unsigned)((uint64_t)l->rng * l->queue_len >> 32);
 }
 
 bool limit_next(struct limit *l, instant steady, limit_count *waiting, void *arg, uint64_t *key, uint8_t *db)
 {
-    uint32_t most = 0;
+    uint32_t max_waiting = 0;
     LOCKED(&l->lock);
 
-    while (most == 0 && l->line_len > 0 && has_room(l, steady)) {
-        unsigned looks = l->line_len < LIMIT_LOOKS ? l->line_len : LIMIT_LOOKS, best = 0;
+    while (max_waiting == 0 && l->queue_len > 0 && has_room(l, steady)) {
+        unsigned looks = l->queue_len < LIMIT_LOOKS ? l->queue_len : LIMIT_LOOKS, best = 0;
 
         for (unsigned i = 0; i < looks; i++) {
             unsigned at = look_at(l, i);
-            uint32_t n = waiting(arg, l->line[at].key, l->line[at].db);
+            uint32_t n = waiting(arg, l->queue[at].key, l->queue[at].db);
 
-            if (i == 0 || n > most) {
+            if (i == 0 || n > max_waiting) {
                 best = at;
-                most = n;
+                max_waiting = n;
             }
         }
-        *key = l->line[best].key;
-        *db = l->line[best].db;
-        l->line[best] = l->line[--l->line_len];
+        *key = l->queue[best].key;
+        *db = l->queue[best].db;
+        l->queue[best] = l->queue[--l->queue_len];
         /* Take the next key if no request waits for this one any more, or if a client already loads it. */
         if (place_of(l, *key, 0, true) != NULL)
-            most = 0;
+            max_waiting = 0;
     }
-    return most > 0;
+    return max_waiting > 0;
 }
 
 struct limit_stats limit_stats(struct limit *l, instant steady)

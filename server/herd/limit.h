@@ -18,7 +18,7 @@
 
 #include "server/base/clock.h"
 
-enum { LIMIT_MOST = 4096, LIMIT_LOOKS = 32 };
+enum { LIMIT_MAX = 4096, LIMIT_LOOKS = 32 };
 #define LIMIT_AUTO UINT32_MAX
 
 struct limit;
@@ -29,10 +29,10 @@ void limit_free(struct limit **limit);
 
 /* Sets the limit for the whole cluster, or LIMIT_AUTO. This node gets the same part of it as of the keys, but
  * at least one. */
-void limit_set(struct limit *limit, uint32_t most);
+void limit_set(struct limit *limit, uint32_t max);
 /* Sets this node's part. `before` is the number of slots of all nodes that come before this one in the view,
  * and `with` also includes the slots of this node. So the parts of all nodes are whole numbers whose sum is
- * `most`. */
+ * `max`. */
 void limit_share(struct limit *limit, unsigned before, unsigned with);
 
 struct limited_fetch {
@@ -53,7 +53,7 @@ unsigned limit_leave_all(struct limit *limit, uint64_t owner);
 
 /* Adds a key to the waiting list, because a request has begun to wait for it. Returns when the request has to
  * try again by itself, or 0 if it will be woken. */
-instant limit_stand(struct limit *limit, uint64_t key, uint8_t db, instant steady);
+instant limit_enqueue(struct limit *limit, uint64_t key, uint8_t db, instant steady);
 /* Removes the next key from the waiting list and returns it. `waiting` must return the number of requests
  * that wait for a key. Returns false if the list is empty or if there is no free place. */
 typedef uint32_t limit_count(void *arg, uint64_t key, uint8_t db);

@@ -16,10 +16,10 @@ enum library { OTHER, GLIDE, REDIS_RS, REDIS_PY };
 static const struct {
     const char *name; /* the beginning of what CLIENT SETINFO says */
     uint32_t ms;
-} libraries[] = {[OTHER] = {"", MAX_WAIT_MOST_MS},
+} libraries[] = {[OTHER] = {"", MAX_WAIT_USUAL_MS},
                  [GLIDE] = {"Glide", 125},       /* gives up after 250 ms */
                  [REDIS_RS] = {"redis-rs", 250}, /* after 500 ms */
-                 [REDIS_PY] = {"redis-py", MAX_WAIT_MOST_MS}};
+                 [REDIS_PY] = {"redis-py", MAX_WAIT_USUAL_MS}};
 
 void max_wait_learn_library(struct session *s)
 {
@@ -49,9 +49,9 @@ uint32_t max_wait_ms(const struct exec *x)
     if (s->dialect == DIALECT_RESP)
         return libraries[library_of(x)].ms;
     if (s->binary)
-        return has_asked_version(x) ? MAX_WAIT_MOST_MS : MEMJS_MS;
+        return has_asked_version(x) ? MAX_WAIT_USUAL_MS : MEMJS_MS;
     /* Mimir's client and gomemcache always ask for cas numbers (`gets`) */
-    return x->wants_cas ? MIMIR_MS : MAX_WAIT_MOST_MS;
+    return x->wants_cas ? MIMIR_MS : MAX_WAIT_USUAL_MS;
 }
 
 _Atomic uint32_t *max_wait_pool(struct max_wait_pools *pools, const struct exec *x)

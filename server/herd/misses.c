@@ -9,7 +9,7 @@
 
 enum {
     FIRST = 4, /* places for a new client. Most clients load one key at a time */
-    LAPSE_LEAST_MS = 250,
+    LAPSE_MIN_MS = 250,
 };
 
 struct session *misses_owner(struct session *s, const struct asked *asked)
@@ -43,11 +43,11 @@ static struct miss *oldest(struct misses *m)
  * memory is short. */
 static struct miss *make_room(struct session *s)
 {
-    unsigned most = s->dialect == DIALECT_PEER ? MISSES_LINK_MOST : MISSES_MOST;
+    unsigned max_len = s->dialect == DIALECT_PEER ? MISSES_LINK_MAX : MISSES_MAX;
     unsigned len = s->misses != NULL ? s->misses->len : 0, more = len == 0 ? FIRST : len * 2;
     struct misses *m;
 
-    if (len >= most)
+    if (len >= max_len)
         return oldest(s->misses);
     if ((m = realloc(s->misses, sizeof *m + more * sizeof *m->list)) == NULL)
         return NULL;
@@ -128,7 +128,7 @@ bool miss_take(const struct worker *w, struct miss *at, struct miss *taken)
     *taken = *at;
     at->streak = 0;
     at->lapses =
-        after(w->steady, (span){since(w->steady, at->first_at).ms * FETCHING_LOST_AFTER + LAPSE_LEAST_MS});
+        after(w->steady, (span){since(w->steady, at->first_at).ms * FETCHING_LOST_AFTER + LAPSE_MIN_MS});
     if (--at->count == 0 || !miss_is_recent(w, taken))
         at->key = 0;
     if (!miss_is_recent(w, taken))

@@ -41,7 +41,7 @@ bool miss_take(const struct worker *w, struct miss *at, struct miss *taken);
 /* Returns true if a value is still expected. */
 bool miss_is_recent(const struct worker *w, const struct miss *miss);
 
-enum { MISSES_MOST = 64, MISSES_LINK_MOST = 512 };
+enum { MISSES_MAX = 64, MISSES_LINK_MAX = 512 };
 struct misses {
     unsigned len; /* the number of places */
     struct miss list[];

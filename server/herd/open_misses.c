@@ -8,8 +8,8 @@
 
 enum {
     BUCKETS = 4096,
-    PLACES_MOST = 32 * 1024, /* in all buckets together. Beyond that, only an empty bucket gets a place */
-    TIDIED_AT_ONCE = 64,     /* buckets */
+    PLACES_MAX = 32 * 1024, /* in all buckets together. Beyond that, only an empty bucket gets a place */
+    TIDIED_AT_ONCE = 64,    /* buckets */
 };
 
 struct bucket {
@@ -99,7 +99,7 @@ static struct miss *place_for(struct open_misses *table, struct bucket *b, const
         return at;
     if (b->places == 0 && !resize(table, b, 1))
         return NULL;
-    if (b->len == b->places && b->places * 2 <= OPEN_MISSES_PER_KEY && table->places < PLACES_MOST)
+    if (b->len == b->places && b->places * 2 <= OPEN_MISSES_PER_KEY && table->places < PLACES_MAX)
         (void)resize(table, b, b->places * 2);
     at = b->len < b->places ? &b->list[b->len++] : oldest_for(b, miss->client);
     at->key = 0;

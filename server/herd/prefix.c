@@ -9,7 +9,7 @@ static const uint8_t kinds[256] = {
     ['A' ... 'Z'] = LETTER, ['a' ... 'z'] = LETTER, [0x80 ... 0xff] = LETTER, /* of any alphabet */
     [':'] = DELIMITER,      ['/'] = DELIMITER,      ['.'] = DELIMITER,        ['|'] = DELIMITER};
 
-enum { PARTS_MOST = 3 };
+enum { PARTS_MAX = 3 };
 
 static bool is_digit(uint8_t c)
 {
@@ -27,7 +27,7 @@ size_t prefix_length(struct slice name)
     if (i == name.len)
         return 0;
     end = ++i;
-    for (unsigned parts = 1; parts < PARTS_MOST && i < name.len && !is_digit(name.data[i]); i++) {
+    for (unsigned parts = 1; parts < PARTS_MAX && i < name.len && !is_digit(name.data[i]); i++) {
         if (kinds[name.data[i]] == DELIMITER) {
             end = i + 1;
             parts++;

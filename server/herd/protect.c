@@ -96,7 +96,7 @@ static bool may_hold_lock(const struct exec *x, const struct fetching_by *by)
     if (by->lock != OWN_LOCK_REREADS)
         return by->lock != OWN_LOCK_NONE;
     return open_misses_get(x->worker, by->key, by->client, &own) && own.streak > 0 &&
-           since(by->now, own.at).ms < by->most.ms;
+           since(by->now, own.at).ms < by->lost_after.ms;
 }
 
 /* Returns true if another client will probably store a fresh value. With a rule, a wait that has begun goes
@@ -108,7 +108,7 @@ static bool pays_to_wait(const struct exec *x, const struct key *key, const stru
 
     if (k->rule != NULL)
         return by->waits || !(fill_profile->never || may_hold_lock(x, by));
-    return !fill_profile->rarely && !fill_profile->in_vain &&
+    return !fill_profile->rarely && !fill_profile->wasted_wait &&
            (by->limited || !known_was_just_deleted(x, key, by->now));
 }
 
@@ -196,7 +196,7 @@ static void note_sent(struct exec *x, const struct key *key, const struct known 
         x->session->waiter.gave_up = x->session->waiter.ticket != 0;
         return;
     }
-    if (miss->in_vain && fill_profiles_vain(h->fill_profiles, k->prefix, x->steady))
+    if (miss->wasted_wait && fill_profiles_wasted_wait(h->fill_profiles, k->prefix, x->steady))
         counter_add(x->counters, herd_parking_stopped, 1);
     if (miss->counts || (miss->repeats && k->rule == NULL && k->fill_profile.took_ms == 0 &&
                          !k->fill_profile.rarely && !k->fill_profile.busy))
@@ -239,8 +239,8 @@ static bool awaits_lease(const struct exec *x, const struct store_edit *edit, co
 
     if (!herd_is_leased(x, edit))
         return false;
-    end.ms = least(herd_lease_end(x, &edit->key, &edit->herd).ms,
-                   after(edit->herd.granted, by->late.ms > by->max_wait.ms ? by->late : by->max_wait).ms);
+    end.ms = min_i64(herd_lease_end(x, &edit->key, &edit->herd).ms,
+                     after(edit->herd.granted, by->late.ms > by->max_wait.ms ? by->late : by->max_wait).ms);
     if (!is_before(x->steady, end))
         return false;
     *until = end;
@@ -267,7 +267,7 @@ static bool begin_wait(struct exec *x, const struct store_edit *edit, const stru
     bool loads = other_loads_of(x, &edit->key, k) != LOADS_NONE;
 
     if (loads)
-        until.ms = least(until.ms, by->now.ms + LOADER_LOOKS_MS);
+        until.ms = min_i64(until.ms, by->now.ms + LOADER_LOOKS_MS);
     if (!herd_wait(x, edit, (uint32_t)by->max_wait.ms, NULL, until, loads || answer == FETCH_WAIT_FOR_ITSELF))
         return false;
     reload_note_waiter(x, k);
@@ -301,7 +301,7 @@ static enum protect_verdict judge(struct exec *x, const struct key *key, const s
         old = by.takes_old = strings && takes_old(k->rule, edit);
     }
     if (old && by.backs_off) /* no reader waits, so this load may take as long as the key's last one */
-        known_wait_longer(&by, least((int64_t)edit->herd.fill_ms * 2, edit->herd.grace_ms / 2));
+        known_wait_longer(&by, min_i64((int64_t)edit->herd.fill_ms * 2, edit->herd.grace_ms / 2));
     if (may && !pays && k->rule != NULL && (leased || fetching_is_loaded(f, &by)))
         HERD_COUNT(x, herd_not_parked, k->rule->tally, not_parked);
     if (leased || (!sends && fetching_is_loaded(f, &by) && (old || !fetching_has(f, by.key, by.client))))

@@ -157,12 +157,12 @@ static inline bool protect_was_missed_elsewhere(const struct exec *x)
 /* Returns true if the client may have missed this key, and it has a rule. */
 bool protect_has_missed(const struct exec *x, const struct key *key);
 /* Returns true if a delete or a drop may have overtaken a load of this key that the node does not count. */
-bool protect_is_in_doubt_slow(const struct exec *x, const struct key *key);
-static inline bool protect_is_in_doubt(const struct exec *x, const struct fetching *fetching,
-                                       const struct key *key)
+bool protect_has_uncounted_slow(const struct exec *x, const struct key *key);
+static inline bool protect_has_uncounted(const struct exec *x, const struct fetching *fetching,
+                                         const struct key *key)
 {
     return (!forgotten_is_empty(fetching->forgotten, x->steady) || x->steady.ms < fetching->lost_until_ms) &&
-           protect_is_in_doubt_slow(x, key);
+           protect_has_uncounted_slow(x, key);
 }
 /* Returns false if the value is certainly in time. */
 static inline bool protect_may_be_late(const struct exec *x, const struct key *key)
@@ -171,7 +171,7 @@ static inline bool protect_may_be_late(const struct exec *x, const struct key *k
 
     return __builtin_expect(fetching != NULL && (fetching_knows(fetching, key->hash) ||
                                                  (protect_on(x) && protect_has_missed(x, key)) ||
-                                                 protect_is_in_doubt(x, fetching, key)),
+                                                 protect_has_uncounted(x, fetching, key)),
                             0);
 }
 /* Returns true if the key has a value, and some client is refreshing it. */

@@ -171,7 +171,7 @@ static void free_all(struct herd_rules *rules)
 
 /* Wakes waiting requests, because places also become free when a fetch takes too long, and nothing reports
  * this. Only worker 0 frees old rules, so it can use the rules here outside of a batch. */
-static void tend_limits(struct server *server, instant steady)
+static void update_limits(struct server *server, instant steady)
 {
     const struct herd_rules *rules = herd_rules_now(server);
 
@@ -197,7 +197,7 @@ void protect_tick(struct server *server, instant steady)
 {
     struct herd_rules *retired;
 
-    tend_limits(server, steady);
+    update_limits(server, steady);
     follow_lease_max(server);
     open_misses_tidy(server->herd->open_misses,
                      after(steady, (span){-option_live(&server->options, lease_max_ms)}));

@@ -5,7 +5,7 @@
 
 enum {
     /* A quicker load counts as this long, because a short pause of its client would make it late. */
-    LOAD_LEAST_MS = 20,
+    LOAD_MIN_MS = 20,
     SHORTENED_MS = 1000,
     PROBED_MS = 10000,
     PROBED_STEP_MS = 100, /* so that the readers of a hot key rarely write the same memory */
@@ -90,8 +90,7 @@ bool refresh_runs_slow(struct exec *x, const struct store_edit *edit)
 /* Returns store_herd.fill_ms for a value with this load time and TTL. */
 static uint32_t planned_ms(uint32_t took_ms, span ttl)
 {
-    return (uint32_t)least(took_ms > LOAD_LEAST_MS ? took_ms : LOAD_LEAST_MS,
-                           ttl.ms / 2 / REFRESH_LOADS_AHEAD);
+    return (uint32_t)min_i64(took_ms > LOAD_MIN_MS ? took_ms : LOAD_MIN_MS, ttl.ms / 2 / REFRESH_LOADS_AHEAD);
 }
 
 /* One quick load does not show that the next one will be quick, too. */
@@ -114,7 +113,7 @@ static _Atomic uint64_t *untimed_of(struct herd *h, const struct key *key)
 void refresh_note_fill(struct exec *x, const struct store_edit *edit, struct store_value *value,
                        uint32_t took_ms)
 {
-    took_ms = (uint32_t)least(took_ms > 0 ? took_ms : 1, TOOK_MASK);
+    took_ms = (uint32_t)min_i64(took_ms > 0 ? took_ms : 1, TOOK_MASK);
     if (value != NULL && value->state == ITEM_LIVE)
         value->herd.fill_ms = took_ms;
     if (value == NULL || value->expires.ms == 0)

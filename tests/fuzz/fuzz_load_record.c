@@ -9,7 +9,7 @@ static void use_row(struct row *row)
 {
     static struct fetching *fetching;
     struct fetching_by by = {
-        .key = 1, .client = 2, .now = moment.now, .copies = true, .most = {1000}, .dropped = 7};
+        .key = 1, .client = 2, .now = moment.now, .copies = true, .lost_after = {1000}, .dropped = 7};
     struct fetching_miss miss;
 
     HOLDS(fetching != NULL || (fetching = fetching_new()) != NULL);
@@ -26,11 +26,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *in, size_t len)
     struct load_entry entry, passed_on;
 
     while (load_entry_cut(&record, &entry, moment)) {
-        uint8_t bytes[LOAD_ENTRY_MOST], again[LOAD_ENTRY_MOST];
+        uint8_t bytes[LOAD_ENTRY_MAX], again[LOAD_ENTRY_MAX];
         size_t size = (size_t)(load_entry_put(bytes, &entry, moment) - bytes);
         struct slice rest = {bytes, size};
 
-        HOLDS(size <= LOAD_ENTRY_MOST && load_entry_cut(&rest, &passed_on, elsewhere) && rest.len == 0);
+        HOLDS(size <= LOAD_ENTRY_MAX && load_entry_cut(&rest, &passed_on, elsewhere) && rest.len == 0);
         HOLDS(load_entry_put(again, &passed_on, elsewhere) == again + size &&
               memcmp(bytes, again, size) == 0);
         if (entry.kind == LOAD_ROW)

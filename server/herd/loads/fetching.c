@@ -11,9 +11,9 @@
 
 enum {
     ROUNDS_MAX = 7,
-    AGAIN_MOST = 3, /* so often a client may read a key again before it loads it */
-    CROWD = 8,      /* if so many requests get the value, the wait has paid, whatever else has happened */
-    VALUES_MOST = 15,
+    AGAIN_MAX = 3, /* so often a client may read a key again before it loads it */
+    CROWD = 8,     /* if so many requests get the value, the wait has paid, whatever else has happened */
+    VALUES_MAX = 15,
     COPIES_STAY = 16, /* in a full table, loads of known copies stay so many times as long as others */
     NO_VALUE_MS = UINT16_MAX,
     /* After so many clients that have stored nothing, no reader waits for the key, like Varnish's
@@ -21,7 +21,7 @@ enum {
     UNFILLED_SURE = 3,
     UNFILLED_MS = 10000,
     ALONE_MS = 200, /* if no other reader comes in this time, there is no stampede to prevent */
-    SECOND_LEAST_MS = 250,
+    SECOND_MIN_MS = 250,
 };
 
 struct set {
@@ -164,9 +164,9 @@ static bool end_if_quiet(struct fetching *f, struct row *r)
     struct set *set = set_of(f, r->key);
     unsigned way = (unsigned)(r - set->rows);
 
-    if (row_fetches(r) > 0 || r->stale.unsure)
+    if (row_fetches(r) > 0 || r->stale.may_be_write)
         return false;
-    if (r->misses && r->in_vain)
+    if (r->misses && r->wasted_wait)
         r->slow_ms = NO_VALUE_MS;
     if (r->slow_ms > 0 || r->unfilled > 0 || (r->misses && r->counted > 0))
         set->remembered |= 1u << way;
@@ -186,7 +186,8 @@ static void leave_to_forgotten(struct fetching *f, const struct row *r, instant 
     fetching_forget(f, r->key, load, r->copies, now);
 }
 
-/* Readers stop waiting for a fetch after by->most. It still counts for as long as its value may come. */
+/* Readers stop waiting for a fetch after by->lost_after. It still counts for as long as its value may come.
+ */
 static void forget_lost(struct fetching *f, struct row *r, const struct fetching_by *by)
 {
     int64_t idle_ms = since(by->now, r->last_miss).ms, horizon_ms = stale_horizon(r, by).ms;
@@ -196,17 +197,17 @@ static void forget_lost(struct fetching *f, struct row *r, const struct fetching
 
         if (!r->copies || r->reloads) /* the load may only be slow, and nothing else may show its miss */
             leave_to_forgotten(f, r, after(by->now, (span){age_ms > idle_ms ? -age_ms : -idle_ms}), by->now);
-        /* In a pool, it could now undo a write unnoticed, so all values without a miss become doubtful. */
+        /* In a pool, it could now undo a write unnoticed, so all values without a miss are refused. */
         if (r->copies && r->reloads && (r->pooled || pools_marks(f->pools, by->client) != 0))
             forgotten_deleted(f->forgotten, r->key, by->now);
         remove_at(r, 0);
     }
     if (r->len == 0)
         r->more = 0; /* the other fetches are older */
-    for (unsigned i = 0; i < r->len && row_age(r->sent[i].ms, by->now) >= by->most.ms; i++)
+    for (unsigned i = 0; i < r->len && row_age(r->sent[i].ms, by->now) >= by->lost_after.ms; i++)
         r->sent[i].client = 0;
-    if (r->len > 0 && r->misses && idle_ms >= by->most.ms) {
-        r->slow_ms = r->in_vain ? NO_VALUE_MS : r->slow_ms;
+    if (r->len > 0 && r->misses && idle_ms >= by->lost_after.ms) {
+        r->slow_ms = r->wasted_wait ? NO_VALUE_MS : r->slow_ms;
         r->counted = r->counted > 0 ? FETCHING_COUNTED : 0;
         r->misses = false;
     }
@@ -258,7 +259,7 @@ static unsigned choose_way(struct fetching *f, const struct fetching_by *by)
 static void set_name(struct name *name, const struct fetching_by *by)
 {
     name->is_known = false;
-    if (by->name.len > FETCHING_NAME_MOST)
+    if (by->name.len > FETCHING_NAME_MAX)
         return;
     if (name->room <= by->name.len) {
         uint16_t room = (uint16_t)((by->name.len | 15) + 1);
@@ -333,7 +334,7 @@ static void add(struct row *r, const struct fetching_by *by, struct fetching_mis
         r->pool = (struct pool_watch){.joined_ms = r->pool.joined_ms};
         r->misses = true;
         r->teaches = by->teaches;
-        r->asked_again = r->blocked = r->in_vain = false;
+        r->asked_again = r->blocked = r->wasted_wait = false;
     }
     if (by->refreshes) /* or else each refresh that brings no value would make the next one begin earlier */
         r->missed_ms = r->stale.first_ms = (uint32_t)by->now.ms;
@@ -356,7 +357,7 @@ static bool asks_again(struct row *r, const struct fetching_by *by)
     bool retries = by->refreshes && r->round > 0 && r->again == 0;
     int own = by->looks_twice || retries ? row_find_sent(r, by->client) : -1;
 
-    if (own < 0 || !r->misses || r->again == AGAIN_MOST || r->stale.old > 0 ||
+    if (own < 0 || !r->misses || r->again == AGAIN_MAX || r->stale.old > 0 ||
         r->sent[own].drops != (uint32_t)by->drops)
         return false;
     r->again++;
@@ -372,11 +373,11 @@ static bool is_worth_waiting(const struct row *r, const struct fetching_by *by)
 
     if (r->unfilled == UNFILLED_SURE && by->backs_off && !by->takes_old)
         return false;
-    if (r->in_vain && r->slow_ms == 0 && age < by->slowest.ms &&
+    if (r->wasted_wait && r->slow_ms == 0 && age < by->slowest.ms &&
         by->slowest.ms * 7 / 8 <= age + by->max_wait.ms)
         return true;
     return by->waits || by->takes_old ||
-           (fetching_fits(took, age + by->max_wait.ms) && !(r->in_vain && age > took + by->max_wait.ms));
+           (fetching_fits(took, age + by->max_wait.ms) && !(r->wasted_wait && age > took + by->max_wait.ms));
 }
 
 /* After a delete, the next request waits for a moment until the clients have stored their copies, which are
@@ -392,7 +393,7 @@ static bool awaits_old(const struct row *r, const struct fetching_by *by, instan
 
     *until = after(by->now, (span){left_ms});
     return g->old > 0 && !g->mixed && g->copies && left_ms > 0 && r->len > 0 &&
-           row_age(g->old_ms, by->now) < by->most.ms && is_worth_waiting(r, by);
+           row_age(g->old_ms, by->now) < by->lost_after.ms && is_worth_waiting(r, by);
 }
 
 /* The next value would be refused, so it is useless to wait for it. But if no reader is sent for a moment,
@@ -421,7 +422,7 @@ static uint32_t round_length_ms(const struct row *r, const struct fetching_by *b
 
     if (!by->one)
         return ms > r->slow_ms * 2 ? (uint32_t)ms : r->slow_ms * 2u;
-    return (uint32_t)(ms < by->most.ms ? ms : by->most.ms);
+    return (uint32_t)(ms < by->lost_after.ms ? ms : by->lost_after.ms);
 }
 
 /* Returns true if enough clients are loading the key. If no value has come in time, the next round begins. */
@@ -479,7 +480,7 @@ static bool is_answered_behind_lock(const struct fetching *f, const struct row *
  * reader has come. */
 static bool has_waited_alone(const struct row *r, const struct fetching_by *by)
 {
-    return by->waiting == 1 && row_fetches(r) == 2 && r->stale.old == 0 && (r->round > 0 || r->in_vain) &&
+    return by->waiting == 1 && row_fetches(r) == 2 && r->stale.old == 0 && (r->round > 0 || r->wasted_wait) &&
            (uint16_t)(by->now.ms - r->pool.joined_ms) >= ALONE_MS;
 }
 
@@ -491,7 +492,7 @@ enum fetching_answer fetching_missed(struct fetching *f, const struct fetching_b
     int64_t waited = since(by->now, by->began).ms;
     bool own, is_free, was_small;
 
-    miss->counts = miss->repeats = miss->in_vain = false;
+    miss->counts = miss->repeats = miss->wasted_wait = false;
     if (r == NULL) {
         add(make(f, by), by, miss);
         return FETCH_SENT;
@@ -523,8 +524,8 @@ enum fetching_answer fetching_missed(struct fetching *f, const struct fetching_b
     if (by->waits && !is_free)
         pools_released(f->pools, &r->pool, by, own && by->blocked);
     if (by->waits && (waited >= by->late.ms || waited >= by->max_wait.ms)) {
-        miss->in_vain = !r->in_vain && r->slow_ms == 0;
-        r->in_vain = true;
+        miss->wasted_wait = !r->wasted_wait && r->slow_ms == 0;
+        r->wasted_wait = true;
     }
     if (by->waits && !own && !by->expects_slow && by->took.ms > 0 && has_waited_alone(r, by))
         r->unfilled = UNFILLED_SURE;
@@ -541,7 +542,7 @@ void fetching_missed_quietly(struct fetching *f, const struct fetching_by *by)
     if (r == NULL) {
         r = make(f, by);
         r->missed_ms = (uint32_t)by->now.ms;
-        r->values = VALUES_MOST; /* so they are not reported as a herd */
+        r->values = VALUES_MAX; /* so they are not reported as a herd */
     }
     append(r, by);
 }
@@ -589,7 +590,7 @@ static bool leave(struct fetching *f, uint64_t key, uint64_t client, bool discon
     r->sent[own].client = 0;
     end_fetch(r, (unsigned)own, false);
     r->stale.old = (uint16_t)(r->stale.old - (r->stale.old > 0 && !r->stale.mixed));
-    r->in_vain &= row_fetches(r) > 0; /* this says nothing about the next load */
+    r->wasted_wait &= row_fetches(r) > 0; /* this says nothing about the next load */
     end_if_quiet(f, r);
     return true;
 }
@@ -676,21 +677,21 @@ static void measure(struct row *r, const struct fetching_by *by, bool twice, str
         s->looked_twice = twice && (r->asked_again || row_fetches(r) == 2);
         if (was_stuck)
             s->took.ms /= 2; /* or else the next herd would block its pool for twice as long */
-        s->unsure = was_stuck || pools_has_queued(&r->pool, by) || (twice && r->asked_again);
+        s->includes_wait = was_stuck || pools_has_queued(&r->pool, by) || (twice && r->asked_again);
         /* The value of a mixed key may answer a much earlier miss. */
         s->first = !(r->stale.mixed && r->stale.copies);
         s->measures = s->first && !is_exception;
-        s->gains = by->waiting > 0 && (!r->in_vain || (crowd && !s->unsure));
-        is_exception = (is_exception || r->in_vain) && !s->unsure && s->took.ms > by->brief.ms;
+        s->gains = by->waiting > 0 && (!r->wasted_wait || (crowd && !s->includes_wait));
+        is_exception = (is_exception || r->wasted_wait) && !s->includes_wait && s->took.ms > by->brief.ms;
         r->slow_ms = !is_exception ? 0 : s->took.ms < NO_VALUE_MS ? (uint16_t)s->took.ms : NO_VALUE_MS;
     }
     if (load_cases[v->state].is_old || (uint32_t)by->now.ms - r->came_ms <= by->late.ms)
         s->answers = answers < r->owed ? answers : r->owed;
     r->owed = (r->owed - s->answers) & 7;
-    s->teaches = r->teaches || s->answers > 0 || r->in_vain || r->asked_again || s->gains;
-    if (r->values < VALUES_MOST && ++r->values >= by->first + 2) {
+    s->teaches = r->teaches || s->answers > 0 || r->wasted_wait || r->asked_again || s->gains;
+    if (r->values < VALUES_MAX && ++r->values >= by->first + 2) {
         v->crowd = r->blocked ? CROWD_BLOCKED : CROWD_LOADED;
-        r->values = VALUES_MOST;
+        r->values = VALUES_MAX;
     }
 }
 
@@ -709,7 +710,7 @@ static enum lock_sign sign_of(const struct fetching *f, const struct row *r, con
     bool is_shared = fetching_is_shared(f, by);
 
     if (r->answered) /* much later, the application has probably renewed the value by itself */
-        return since(by->now, r->last_miss).ms < v->slowest.ms * FETCHING_LOST_AFTER + SECOND_LEAST_MS
+        return since(by->now, r->last_miss).ms < v->slowest.ms * FETCHING_LOST_AFTER + SECOND_MIN_MS
                    ? SIGN_SECOND_VALUE
                    : SIGN_NONE;
     /* The other readers of such clients had better wait, because each miss can get a later value refused. */
@@ -738,8 +739,8 @@ struct fetching_value fetching_stored(struct fetching *f, const struct fetching_
     if (!load_cases[v.state].ends_fetch)
         return v;
     CHECK(r != NULL && row_fetches(r) > 0);
-    if (v.sample.strayed && !may_be_forgotten(f, by))
-        pools_mark(f->pools, by->client, POOLS_STRAYED);
+    if (v.sample.unmatched && !may_be_forgotten(f, by))
+        pools_mark(f->pools, by->client, POOLS_UNMATCHED);
     own = row_find_sent(r, by->client);
     v.sample.took.ms = row_age(r->missed_ms, by->now);
     v.last_miss = r->last_miss;
@@ -773,7 +774,7 @@ bool fetching_stored_simply(struct fetching *f, uint64_t key, uint64_t client, u
 
     if (r == NULL || r->len != 1 || r->more > 0 || r->teaches || r->stale.old > 0 || r->slow_ms > 0 ||
         r->stale.flushes != flushes_of(f) || r->sent[0].drops != (uint32_t)drops || r->sent[0].twin ||
-        r->stale.lacks_drops || r->in_vain ||
+        r->stale.lacks_drops || r->wasted_wait ||
         (r->sent[0].client != pools_client(client) && pools_marks(f->pools, client) == 0))
         return false;
     r->len = 0;

@@ -31,8 +31,8 @@
 
 enum {
     FETCHING_SETS = 4096,
-    FETCHING_WAYS = 4,        /* keys in a set */
-    FETCHING_NAME_MOST = 512, /* see fetching_each_name() */
+    FETCHING_WAYS = 4,       /* keys in a set */
+    FETCHING_NAME_MAX = 512, /* see fetching_each_name() */
     FETCHING_CHANGES = 1 << 17,
     FETCHING_COUNTED = 4,    /* misses of one load that count for its kind */
     FETCHING_LOST_AFTER = 4, /* a fetch counts as lost after it has taken so many times as long as expected */
@@ -103,7 +103,7 @@ struct fetching_by {
     /* So long a request waits for fetches that were overtaken, or for a client that may be its own. */
     span brief;
     span for_itself; /* the rule may allow a longer wait for such a client */
-    span most;       /* after this time, a fetch counts as lost, */
+    span lost_after; /* after this time, a fetch counts as lost, */
     span longest;    /* or at most after this time, if the key may be slower than its kind */
     /* The first value usually comes this long after the miss; 0: unknown. A request that cannot wait for so
      * long does not wait at all. */
@@ -156,7 +156,7 @@ struct fetching_miss {
     /* Only the first misses of a load count for the kind of the key, so that one key cannot decide for all.
      * The others repeat them, and so do those of later loads until there is a value. */
     bool counts, repeats;
-    bool in_vain; /* the request has waited in vain, and this is news about the key */
+    bool wasted_wait; /* the request has waited in vain, and this is news about the key */
 };
 /* Call this a moment before fetching_missed(), so that its cache misses overlap. */
 void fetching_prefetch(struct fetching *fetching, uint64_t key);
@@ -219,7 +219,7 @@ struct row;
 bool fetching_extract(struct fetching *fetching, const struct fetching_by *by, struct row *row);
 /* Adds such a row. Loads that are left from an earlier stay of the key are forgotten. */
 void fetching_insert(struct fetching *fetching, const struct fetching_by *by, const struct row *row);
-/* Visits the keys whose values may still come, unless their names are longer than FETCHING_NAME_MOST. */
+/* Visits the keys whose values may still come, unless their names are longer than FETCHING_NAME_MAX. */
 typedef void fetching_visitor(void *arg, uint8_t db, struct slice name);
 void fetching_each_name(struct fetching *fetching, instant now, fetching_visitor *visit, void *arg);
 

@@ -40,7 +40,7 @@ struct row {
     bool blocked : 1;              /* a client that was sent has read the key again, and could not wait */
     bool misses : 1;               /* clients have missed the key since the first round began */
     bool asked_again : 1;          /* a client that was sent has read the key again, and had to wait */
-    bool in_vain : 1;              /* a request has waited in vain */
+    bool wasted_wait : 1;          /* a request has waited in vain */
     uint8_t counted : 3, owed : 3; /* misses that count for the kind, and those that no value has answered */
     bool refreshes : 1;   /* a client was sent although the key has a value, and none has come since */
     bool pooled : 1;      /* see fetching_by */
@@ -60,10 +60,10 @@ struct row {
  * stored a slightly later time. */
 static inline uint32_t row_age(uint32_t then_ms, instant now)
 {
-    enum { AHEAD_MOST_MS = 60 * 1000 };
+    enum { AHEAD_MAX_MS = 60 * 1000 };
     uint32_t ms = (uint32_t)now.ms - then_ms;
 
-    return ms < UINT32_MAX - AHEAD_MOST_MS ? ms : 0;
+    return ms < UINT32_MAX - AHEAD_MAX_MS ? ms : 0;
 }
 
 static inline unsigned row_fetches(const struct row *r)

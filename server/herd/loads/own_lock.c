@@ -8,7 +8,7 @@ enum {
     SERIAL_SURE = 3,
     IGNORED_AFTER_ONE_MISS = 2,
     IGNORED_AFTER_SECOND_VALUE = 32,
-    OVERDUE_LEAST_MS = 200,
+    OVERDUE_MIN_MS = 200,
 };
 
 static struct lock_evidence refute(struct lock_evidence e, uint8_t ignores)
@@ -33,8 +33,7 @@ static struct lock_evidence support(struct lock_evidence e, const struct fetchin
     }
     if (lock > e.suspected) {
         e.suspected = (uint8_t)lock;
-        e.due_ds =
-            (uint32_t)((now.ms + (overdue_ms > OVERDUE_LEAST_MS ? overdue_ms : OVERDUE_LEAST_MS)) / 100);
+        e.due_ds = (uint32_t)((now.ms + (overdue_ms > OVERDUE_MIN_MS ? overdue_ms : OVERDUE_MIN_MS)) / 100);
     }
     return e;
 }

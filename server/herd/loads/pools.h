@@ -32,7 +32,7 @@ static inline uint32_t pools_client(uint64_t client)
 
 enum pools_mark {
     POOLS_SHARED = 1,      /* it has carried two loads of one key at the same time */
-    POOLS_STRAYED = 2,     /* it has stored a key that only other connections had missed */
+    POOLS_UNMATCHED = 2,   /* it has stored a key that only other connections had missed */
     POOLS_MULTIPLEXED = 4, /* it has sent a request while a read was waiting, which a pool never does */
     POOLS_READER = 8,      /* it has missed a key with a rule */
 };

@@ -7,9 +7,9 @@
 
 enum {
     REUSES_SURE = 2,
-    HERD_LEAST = 3,
-    DOUBTS_MOST = 8, /* a pool shows itself within so many values */
-    DRAIN_EVERY = 4, /* readers wait for a quiet key at most for one of so many periods */
+    HERD_MIN = 3,
+    REFUSALS_MAX = 8, /* a pool shows itself within so many values */
+    DRAIN_EVERY = 4,  /* readers wait for a quiet key at most for one of so many periods */
 };
 
 /* Until its first value, nobody knows whether this key is much slower than others of its kind. */
@@ -19,7 +19,7 @@ span stale_horizon(const struct row *r, const struct fetching_by *by)
 
     if (ms == 0 || ms > by->longest.ms)
         ms = by->longest.ms;
-    return (span){ms > by->most.ms ? ms : by->most.ms};
+    return (span){ms > by->lost_after.ms ? ms : by->lost_after.ms};
 }
 
 static bool is_deleted_by_another(const struct stale_guard *g, const struct fetching_by *by)
@@ -114,7 +114,7 @@ void stale_catch_up(struct row *r, const struct fetching_by *by, uint16_t flushe
      * reload, nothing could undo the write, so even a slow one must not. */
     if (row_fetches(r) == 0 && idle_ms >= by->late.ms + g->took_ms &&
         (!g->reload_differs || idle_ms >= by->longest.ms))
-        g->unsure = false;
+        g->may_be_write = false;
 }
 
 /* ---- what the key says about a value ---- */
@@ -187,12 +187,12 @@ static bool judge_mixed(struct row *r, const struct fetching_by *by, unsigned ma
  * benefit of the doubt. */
 static bool may_be_pooled(const struct stale_guard *g, const struct fetching_by *by, unsigned marks)
 {
-    if (by->pooled || g->strayed)
+    if (by->pooled || g->unmatched)
         return true;
     if (marks != 0)
         return !(marks & POOLS_MULTIPLEXED);
-    return g->several && g->doubts < DOUBTS_MOST &&
-           (g->reuses == REUSES_SURE || (by->young && (g->reuses > 0 || g->old >= HERD_LEAST)));
+    return g->several && g->refusals < REFUSALS_MAX &&
+           (g->reuses == REUSES_SURE || (by->young && (g->reuses > 0 || g->old >= HERD_MIN)));
 }
 
 /* Returns true if the value comes from a single thread that has read the key again behind a lock. A pool
@@ -200,7 +200,7 @@ static bool may_be_pooled(const struct stale_guard *g, const struct fetching_by 
  * least half of the usual time, and the old fetches must be overdue by as much. */
 static bool is_from_lock_holder(const struct row *r, const struct fetching_by *by, unsigned marks)
 {
-    if (marks != 0 || by->pooled || r->stale.strayed || !by->trusts || by->lock == OWN_LOCK_NONE)
+    if (marks != 0 || by->pooled || r->stale.unmatched || !by->trusts || by->lock == OWN_LOCK_NONE)
         return false;
     return r->lock_passed && !r->answered && by->missed_twice && by->own == OWN_FRESH && !by->own_dropped &&
            by->own_age.ms >= by->brief.ms / 4 && row_age(r->stale.old_ms, by->now) >= by->brief.ms * 3 / 4;
@@ -225,8 +225,8 @@ static void note_refusal(struct stale_guard *g, const struct fetching_by *by)
     if (!g->refuses || row_age(g->drain_ms, by->now) >= by->brief.ms * DRAIN_EVERY)
         g->drain_ms = (uint32_t)by->now.ms;
     g->refuses = true;
-    if (g->doubts < DOUBTS_MOST)
-        g->doubts++;
+    if (g->refusals < REFUSALS_MAX)
+        g->refusals++;
 }
 
 /* Returns the state of a load that may have begun before a delete. `is_mixed` is about its connection. */
@@ -235,7 +235,7 @@ static enum load_state judge_old(const struct stale_guard *g, const struct fetch
 {
     if (!(g->copies || is_mixed) || (g->mixed && by->limited))
         return LOAD_TOLERATED;
-    if (is_mixed && (marks & POOLS_MULTIPLEXED) && !g->guessed && !g->strayed && !by->own_dropped)
+    if (is_mixed && (marks & POOLS_MULTIPLEXED) && !g->guessed && !g->unmatched && !by->own_dropped)
         return LOAD_SUPERSEDED;
     return by->pooled && g->addresses.has_new_value ? LOAD_SUPERSEDED : LOAD_STALE;
 }
@@ -252,9 +252,9 @@ static struct fetching_value judge_fill(struct pools *p, struct row *r, const st
     struct fetching_value v = {.state = LOAD_FRESH};
 
     note_took(r, by);
-    v.sample.strayed =
+    v.sample.unmatched =
         by->own == OWN_NONE ? own < 0 || !r->sent[own].fresh : by->own == OWN_UNKNOWN && own < 0;
-    v.sample.strayed |= by->own == OWN_OLD && r->lock_passed && !r->answered; /* not the lock's holder */
+    v.sample.unmatched |= by->own == OWN_OLD && r->lock_passed && !r->answered; /* not the lock's holder */
     /* In a pool, the miss of this connection was probably another thread's. So only the key counts. */
     is_mixed = by->own == OWN_MIXED && !by->pooled && judge_mixed(r, by, marks);
     is_fresh = own >= 0 && take_sent(p, r, by, own);
@@ -275,10 +275,10 @@ static struct fetching_value judge_fill(struct pools *p, struct row *r, const st
         note_refusal(g, by);
     g->refuses &= load_is_refused(v.state);
     g->replaced |= by->replaces && g->storer != 0;
-    g->strayed |= v.sample.strayed;
+    g->unmatched |= v.sample.unmatched;
     g->reload_differs |= r->reloads && by->replaces;
-    g->unsure |= by->own != OWN_UNKNOWN && (value.data != NULL || g->reload_differs) &&
-                 (v.sample.strayed || serves_many(marks, by));
+    g->may_be_write |= by->own != OWN_UNKNOWN && (value.data != NULL || g->reload_differs) &&
+                       (v.sample.unmatched || serves_many(marks, by));
     g->storer = pools_client(by->client);
     return v;
 }
@@ -287,8 +287,8 @@ static struct fetching_value judge_fill(struct pools *p, struct row *r, const st
  * values of one thread are in the right order. */
 static bool is_surplus(const struct pools *p, const struct row *r, const struct fetching_by *by)
 {
-    return r->stale.unsure && (serves_many(pools_marks(p, by->client), by) ||
-                               (r->stale.storer != pools_client(by->client) && by->own != OWN_FRESH));
+    return r->stale.may_be_write && (serves_many(pools_marks(p, by->client), by) ||
+                                     (r->stale.storer != pools_client(by->client) && by->own != OWN_FRESH));
 }
 
 /* Returns true if the value belongs to no fetch, because its client has just deleted the key itself. */
@@ -300,7 +300,7 @@ static bool is_independent(const struct row *r, const struct fetching_by *by)
 struct fetching_value stale_judge(struct pools *p, struct row *r, const struct fetching_by *by,
                                   struct slice value)
 {
-    bool is_mixed = by->own == OWN_MIXED && by->old_age.ms < by->most.ms;
+    bool is_mixed = by->own == OWN_MIXED && by->old_age.ms < by->lost_after.ms;
     struct fetching_value v = {.state = is_mixed ? LOAD_UNCOUNTED : LOAD_NONE, .late = by->own == OWN_OLD};
 
     if (r == NULL)
@@ -316,7 +316,7 @@ struct fetching_value stale_judge(struct pools *p, struct row *r, const struct f
         return judge_fill(p, r, by, value);
     if (by->own != OWN_UNKNOWN && !by->partial && is_surplus(p, r, by)) {
         v.state = r->stale.replaced ? LOAD_HIDES_WRITE : LOAD_SURPLUS;
-        r->stale.unsure = false;
+        r->stale.may_be_write = false;
     }
     return v;
 }

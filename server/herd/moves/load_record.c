@@ -70,9 +70,9 @@ static void guard_fields(struct codec *c, struct stale_guard *g)
     g->several = u8(c, g->several);
     g->mixed = u8(c, g->mixed);
     g->copies = u8(c, g->copies);
-    g->strayed = u8(c, g->strayed);
+    g->unmatched = u8(c, g->unmatched);
     g->guessed = u8(c, g->guessed);
-    g->unsure = u8(c, g->unsure);
+    g->may_be_write = u8(c, g->may_be_write);
     g->replaced = u8(c, g->replaced);
     g->reload_differs = u8(c, g->reload_differs);
     g->lacks_drops = u8(c, g->lacks_drops);
@@ -131,7 +131,7 @@ static void entry_fields(struct codec *c, struct load_entry *e)
     case LOAD_MISS:
         miss_fields(c, &e->miss);
         e->is_overtaken = u8(c, e->is_overtaken);
-        e->marks = u8(c, e->marks) & (POOLS_SHARED | POOLS_STRAYED | POOLS_MULTIPLEXED);
+        e->marks = u8(c, e->marks) & (POOLS_SHARED | POOLS_UNMATCHED | POOLS_MULTIPLEXED);
         break;
     case LOAD_FORGOTTEN:
         e->forgotten.until = time_at(c, e->forgotten.until);

@@ -9,7 +9,7 @@
 #include "server/herd/loads/fetching_row.h"
 #include "server/herd/misses.h"
 
-enum { LOAD_ENTRY_MOST = 256 }; /* bytes */
+enum { LOAD_ENTRY_MAX = 256 }; /* bytes */
 enum load_entry_kind { LOAD_ROW, LOAD_MISS, LOAD_FORGOTTEN, LOAD_DELETE };
 
 struct load_entry {
@@ -32,7 +32,7 @@ struct load_moment {
     uint32_t drops;
 };
 
-/* Writes at most LOAD_ENTRY_MOST bytes, and returns the position behind them. */
+/* Writes at most LOAD_ENTRY_MAX bytes, and returns the position behind them. */
 uint8_t *load_entry_put(uint8_t *to, const struct load_entry *entry, struct load_moment moment);
 /* Removes the first entry from a record. Returns false if it is malformed, or of an unknown kind. */
 bool load_entry_cut(struct slice *record, struct load_entry *entry, struct load_moment moment);

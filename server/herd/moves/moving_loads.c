@@ -90,7 +90,7 @@ struct departure {
 
 static void put(const struct departure *d, const struct load_entry *entry)
 {
-    uint8_t bytes[LOAD_ENTRY_MOST];
+    uint8_t bytes[LOAD_ENTRY_MAX];
 
     out_append(d->out, bytes, (size_t)(load_entry_put(bytes, entry, d->moment) - bytes));
 }
@@ -114,7 +114,7 @@ static void give_row(const struct departure *d)
                              .copies = has_rule(d->worker, d->key),
                              .dropped = store_last_drop_of(d->worker->server->store, d->key, NULL),
                              .late = longest,
-                             .most = longest};
+                             .lost_after = longest};
     struct load_entry entry = {.kind = LOAD_ROW};
 
     if (!fetching_extract(d->fetching, &by, &entry.row))
@@ -214,7 +214,7 @@ static void take_row(const struct arrival *a, struct row *r)
         r->sent[i].drops = drops;
     }
     r->stale.dropped = r->len > 0 ? r->sent[0].drops : a->moment.drops;
-    r->stale.strayed |= r->pooled;            /* this node may not have learned that yet */
+    r->stale.unmatched |= r->pooled;          /* this node may not have learned that yet */
     addresses_missed(&r->stale.addresses, 0); /* the record has no addresses */
     addresses_deleted(&r->stale.addresses);
     fetching_insert(a->fetching, &by, r);
@@ -243,7 +243,7 @@ static void take_forgotten(const struct arrival *a, struct forgotten_load load)
 {
     span longest = longest_load(a->worker);
 
-    load.until.ms = least(load.until.ms, after(a->moment.now, longest).ms);
+    load.until.ms = min_i64(load.until.ms, after(a->moment.now, longest).ms);
     load.drops = drops_before(a, load.drops, after(a->moment.now, (span){-longest.ms}));
     fetching_forget(a->fetching, a->key->hash, load, has_rule(a->worker, a->key), a->worker->steady);
 }
@@ -269,7 +269,7 @@ void loads_take(struct worker *w, const struct key *key, struct slice record, in
     if (record.len == 0)
         return;
     a.moment.now = clock_steady();
-    a.moment.now.ms += least(since(written, clock_items()).ms, 0);
+    a.moment.now.ms += min_i64(since(written, clock_items()).ms, 0);
     a.moment.drops = (uint32_t)store_last_drop(w->server->store);
     a.is_calm = store_drops_are_calm(w->server->store, settled);
     while (record.len > 0) {

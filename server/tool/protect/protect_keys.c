@@ -197,7 +197,7 @@ static void report_wait(const struct herd_rules *rules, const char *glob)
     else
         printf("Readers wait for up to %u ms (memcached: %d ms). If yours give up sooner, add "
                "--client-timeout\n",
-               rule->park_ms, MAX_WAIT_MOST_MS);
+               rule->park_ms, MAX_WAIT_USUAL_MS);
 }
 
 /* ---- the command. Each function returns true if it has done all its work ---- */

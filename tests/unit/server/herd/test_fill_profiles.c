@@ -55,7 +55,7 @@ static void fills_with(const char *name, struct fill_sample value)
 static void fills(const char *name, unsigned times)
 {
     while (times-- > 0)
-        fills_with(name, (struct fill_sample){.took = {40}, .strayed = true, .measures = true});
+        fills_with(name, (struct fill_sample){.took = {40}, .unmatched = true, .measures = true});
 }
 
 static void kinds_are_filled_if_values_follow_their_misses(void **state)
@@ -110,7 +110,7 @@ static void a_time_that_may_include_a_wait_counts_little(void **state)
 {
     (void)state;
     fills("page:1", 3);
-    fills_with("page:1", (struct fill_sample){.took = {900}, .measures = true, .unsure = true});
+    fills_with("page:1", (struct fill_sample){.took = {900}, .measures = true, .includes_wait = true});
     assert_in_range(fill_profile("page:2").took_ms, 40, 51);
 }
 
@@ -179,8 +179,8 @@ static void busy_kinds_stay_filled(void **state)
 static void waits_in_vain(const char *name, unsigned times)
 {
     while (times-- > 0) {
-        fill_profiles_vain(fill_profiles, prefix(name), now);
-        fill_profiles_vain(fill_profiles, prefix(name), now); /* those at the same time count once */
+        fill_profiles_wasted_wait(fill_profiles, prefix(name), now);
+        fill_profiles_wasted_wait(fill_profiles, prefix(name), now); /* those at the same time count once */
         now.ms += 300;
     }
 }
@@ -191,16 +191,16 @@ static void clients_that_wait_in_vain_stop_waiting(void **state)
     (void)state;
     fills("page:1", 5);
     waits_in_vain("page:1", 3);
-    assert_false(fill_profile("page:1").in_vain);
+    assert_false(fill_profile("page:1").wasted_wait);
     fills_with("page:1", (struct fill_sample){.took = {40}, .measures = true, .gains = true});
     waits_in_vain("page:1", 1);
-    assert_false(fill_profile("page:1").in_vain); /* a wait that was of use makes up for one */
+    assert_false(fill_profile("page:1").wasted_wait); /* a wait that was of use makes up for one */
     waits_in_vain("page:1", 1);
-    assert_true(fill_profile("page:1").in_vain);
+    assert_true(fill_profile("page:1").wasted_wait);
     fills("page:1", 1000);
-    assert_true(fill_profile("page:1").in_vain);
+    assert_true(fill_profile("page:1").wasted_wait);
     fills("page:1", 100);
-    assert_false(fill_profile("page:1").in_vain);
+    assert_false(fill_profile("page:1").wasted_wait);
 }
 
 /* Some programs miss a key, lock it, and read it again before they load it. */
@@ -223,18 +223,18 @@ static void new_kinds_are_tried(void **state)
 {
     (void)state;
     waits_in_vain("flag:1", 1);
-    assert_false(fill_profile("flag:3").in_vain); /* the value may only be late */
+    assert_false(fill_profile("flag:3").wasted_wait); /* the value may only be late */
     waits_in_vain("flag:1", 1);
-    assert_true(fill_profile("flag:3").in_vain);
-    assert_false(fill_profile("page:1").in_vain);
+    assert_true(fill_profile("flag:3").wasted_wait);
+    assert_false(fill_profile("page:1").wasted_wait);
     waits_in_vain("lock:1", 1);
     waits_in_vain("job:1", 1);
-    assert_true(fill_profile("page:1").in_vain); /* many programs have a kind for each key */
+    assert_true(fill_profile("page:1").wasted_wait); /* many programs have a kind for each key */
     fills("page:1", 1);
-    assert_false(fill_profile("user:1").in_vain);
-    assert_true(fill_profile("flag:1").in_vain);
+    assert_false(fill_profile("user:1").wasted_wait);
+    assert_true(fill_profile("flag:1").wasted_wait);
     fills("flag:1", 3);
-    assert_false(fill_profile("flag:2").in_vain); /* the values were late */
+    assert_false(fill_profile("flag:2").wasted_wait); /* the values were late */
 }
 
 static void each_key_without_a_prefix_is_learned_separately(void **state)
@@ -344,12 +344,12 @@ static void writers_are_not_taken_for_a_pool(void **state)
 {
     (void)state;
     for (int i = 0; i < 10; i++) {
-        fill_profiles_strayed(fill_profiles, prefix("a:1"), false, now);
+        fill_profiles_unmatched(fill_profiles, prefix("a:1"), false, now);
         assert_false(fill_profile("a:2").pooled);
-        fill_profiles_strayed(fill_profiles, prefix("a:1"), true, now);
+        fill_profiles_unmatched(fill_profiles, prefix("a:1"), true, now);
     }
-    fill_profiles_strayed(fill_profiles, prefix("a:1"), false, now);
-    fill_profiles_strayed(fill_profiles, prefix("a:1"), false, now);
+    fill_profiles_unmatched(fill_profiles, prefix("a:1"), false, now);
+    fill_profiles_unmatched(fill_profiles, prefix("a:1"), false, now);
     assert_true(fill_profile("a:2").pooled);
 }
 

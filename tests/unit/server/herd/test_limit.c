@@ -121,11 +121,11 @@ static void most_wanted_keys_go_first(void **state)
 
     limit_set(l, 1);
     /* There is a free place, so try again at once. */
-    assert_int_equal(limit_stand(l, 7, 3, now).ms, now.ms);
+    assert_int_equal(limit_enqueue(l, 7, 3, now).ms, now.ms);
     assert_true(take(l, 1, 0, true));
     for (uint64_t k = 5; k > 0; k--)
-        assert_int_equal(limit_stand(l, k, 3, now).ms, 0);
-    assert_int_equal(limit_stand(l, 500, 3, now).ms, 0);
+        assert_int_equal(limit_enqueue(l, k, 3, now).ms, 0);
+    assert_int_equal(limit_enqueue(l, 500, 3, now).ms, 0);
     assert_false(limit_next(l, now, waiting, NULL, &key, &db));
     leave(l, 1, 0);
     for (uint64_t k = 5; k > 0; k--) {
@@ -138,7 +138,7 @@ static void most_wanted_keys_go_first(void **state)
     /* In a long list, only random keys are compared. The result is still far above the middle. */
     assert_true(take(l, 1, 0, true));
     for (unsigned i = 0; i < 1000; i++)
-        limit_stand(l, 1 + i % 100, 0, now);
+        limit_enqueue(l, 1 + i % 100, 0, now);
     leave(l, 1, 0);
     for (unsigned i = 0; i < 50; i++) {
         assert_true(limit_next(l, now, waiting, NULL, &key, &db));

@@ -23,7 +23,7 @@ static int setup(void **state)
                               .teaches = true,
                               .late = {100},
                               .brief = {100},
-                              .most = {1000},
+                              .lost_after = {1000},
                               .max_wait = {400}};
     return fetching == NULL;
 }
@@ -86,8 +86,8 @@ static void one_client_loads_a_key_and_the_others_wait(void **state)
         assert_int_equal(misses(client), FETCH_WAIT);
     later(30);
     v = stores(99, 5);
-    assert_true(load_cases[v.state].ends_fetch && v.sample.strayed && v.sample.measures && v.sample.answers &&
-                !load_cases[v.state].is_old && !v.sample.unsure);
+    assert_true(load_cases[v.state].ends_fetch && v.sample.unmatched && v.sample.measures &&
+                v.sample.answers && !load_cases[v.state].is_old && !v.sample.includes_wait);
     assert_int_equal(v.sample.took.ms, 50);
     assert_false(fetching_knows(fetching, by.key));
 }
@@ -136,7 +136,7 @@ static void a_request_waits_only_if_the_value_should_come_in_time(void **state)
 {
     (void)state;
     by.late.ms = 1210;
-    by.most.ms = 5000;
+    by.lost_after.ms = 5000;
     by.took.ms = 600;
     misses(1);
     later(150);
@@ -336,7 +336,7 @@ static void overdue_fetches_send_more_and_more_clients(void **state)
     unsigned sent[4] = {0};
 
     (void)state;
-    by.most.ms = 10000;
+    by.lost_after.ms = 10000;
     misses(1);
     for (unsigned round = 0; round < 4; round++) {
         later(100);
@@ -374,7 +374,7 @@ static void a_pool_without_a_free_connection_is_noticed(void **state)
         assert_int_equal(misses(client), FETCH_SENT);
     for (uint64_t client = 1; client <= 5; client++) /* the last one belongs to another program */
         assert_int_equal(pools_trait_of(fetching->pools, client, by.now) == TRAIT_SMALL_POOL, client <= 4);
-    assert_true(stores(1, 5).sample.unsure);
+    assert_true(stores(1, 5).sample.includes_wait);
     later(60 * 60 * 1000);
     assert_int_equal(pools_trait_of(fetching->pools, 1, by.now), TRAIT_ORDINARY);
 }
@@ -383,7 +383,7 @@ static void a_pool_without_a_free_connection_is_noticed(void **state)
 static void a_connection_stays_free_until_it_is_silent_again(void **state)
 {
     (void)state;
-    by.late.ms = by.most.ms = by.max_wait.ms = 10000;
+    by.late.ms = by.lost_after.ms = by.max_wait.ms = 10000;
     by.waiting = 3;
     misses(1);
     by.began = by.now;
@@ -603,7 +603,7 @@ static void a_connection_of_a_pool_vouches_for_nothing(void **state)
     (void)state;
     by.trusts = true;
     misses(1);
-    assert_true(stores(2, 5).sample.strayed);
+    assert_true(stores(2, 5).sample.unmatched);
     misses(1);
     deletes(3);
     asks(2, false);
@@ -744,7 +744,7 @@ static void no_old_value_is_stored(void **state)
         /* the cache is still of use, and the story had all that it should have */
         assert_true(s.hits > (unsigned)steps / 3);
         assert_true(s.refused > 50 && s.sent > s.refused);
-        later(by.most.ms);
+        later(by.lost_after.ms);
     }
 }
 
