@@ -174,15 +174,23 @@ static bool may_be_split(struct exec *x, const struct transaction *t)
            split_is_possible(x, NULL);
 }
 
+/* Borrowed keys never cause a refusal, or split a transaction on one slot. But keys that share only their
+ * home do not follow a borrowed one, because they would draw further cached values to the joint node. */
+static bool is_split_or_refused(struct exec *x, const struct transaction *t, const struct key_place *place)
+{
+    if (!transactions_may_join(x))
+        return place->many_homes;
+    return (place->many_homes || place->many_slots) && prefers_split(x, t) && may_be_split(x, t);
+}
+
 /* Returns true if the joint node can execute the transaction. It does not know what the client watches here,
- * so that must be this node. Keys of one home are never split or refused just because some are borrowed. */
+ * so that must be this node. */
 static bool may_be_joint(struct exec *x, const struct transaction *t, const struct key_place *place,
                          uint16_t *node)
 {
     unsigned modes = atomic_load_explicit(&x->server->modes, memory_order_relaxed);
 
-    if (x->asked == NULL && place->many_holders && place->many_homes &&
-        (!transactions_may_join(x) || (prefers_split(x, t) && may_be_split(x, t))))
+    if (x->asked == NULL && place->many_holders && is_split_or_refused(x, t, place))
         return false;
     return (place->many_holders || place->joint_keys) && !(modes & SERVER_ORIGINS) && may_be_sent(t) &&
            hooks.joint_node(x->worker, node);

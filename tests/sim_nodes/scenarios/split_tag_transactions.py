@@ -1,6 +1,6 @@
 """A transaction on one hash tag stays whole while the joint node has only some of its keys, even if they are cached values."""
 from machine import sleep
-from scenarios.common.split_tags import roles, split_pair
+from scenarios.common.split_tags import borrow, roles, split_pair
 
 SETUP = {"options": {"herd-protect": "page:*"}}
 
@@ -37,8 +37,18 @@ def reads_move_nothing(s, home):
     assert s.total("cluster_joined_keys_taken") == moved
 
 
+def fills_without_tag_move_nothing(s, joint, home):
+    keys = [s.key_of(home, prefix) for prefix in ("home:", "away:")]
+    borrow(s.client(joint), keys[1])
+    moved = s.total("cluster_joined_keys_taken")
+    for k in joint, home:
+        assert s.pipeline(k, transaction(*(["SETEX", key, 60, k] for key in keys)))[-1] == ["OK", "OK"]
+        assert s.total("cluster_joined_keys_taken") == moved
+
+
 def play(s):
     joint, home, _ = roles(s)
+    fills_without_tag_move_nothing(s, joint, home)
     for how in "split-cache", "split", "refuse":
         for k in 1, 2, 3:
             s.configure(k, "cluster-transactions", how)
