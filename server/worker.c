@@ -370,7 +370,7 @@ static int sleep_ms(const struct worker *w)
         left = timers_next(&w->timers).ms - w->steady.ms;
     if (w->store_busy || w->journal_busy || w->blob_fades || w->copies_wait || w->touched != NULL ||
         w->shaking != NULL || w->left != NULL || left <= 0 || push_waits(w) ||
-        (w->links != NULL && links_wait(w->links)) ||
+        (w->links != NULL && (links_wait(w->links) || inbound_has_work(w))) ||
         (w->store_packs && pack_budget_has_time(&w->pack_budget, ticks_ns())))
         return 0;
     if (w->store_packs)

@@ -13,23 +13,36 @@ enum { SATURATED_NS = 500 * 1000 * 1000 }; /* after so long, throughput matters 
 
 struct unpacking {
     struct producer producer;
-    uint64_t ticket;
-    uint64_t paused_at; /* ticks_now() after the last step */
+    struct long_read read;
 };
 
+static bool is_stopping(const struct worker *w)
+{
+    return w->last_call || w->finishing;
+}
+
+static bool takes_steps(const struct worker *w)
+{
+    return unpack_ahead_is_on(w->exec.local) && w->pack_budget.saturated <= SATURATED_NS && !is_stopping(w);
+}
+
 /* If the turns of the other clients are long, one step in each would delay the read too much. */
-static bool unpack_some(struct exec *x, struct producer *producer)
+bool long_read_go_on(struct worker *w, struct long_read *read)
 {
     enum { PART = 4 }; /* of the time that the others have had */
-    struct unpacking *u = (struct unpacking *)producer;
-    uint64_t began = ticks_now(), budget = ticks_between(u->paused_at, began) / PART;
+    uint64_t began = ticks_now(), budget = ticks_between(read->paused_at, began) / PART;
 
-    while (unpack_ahead_step(x->local, u->ticket)) {
-        u->paused_at = ticks_now();
-        if (ticks_between(began, u->paused_at) >= budget)
+    while (!is_stopping(w) && unpack_ahead_step(w->exec.local, read->ticket)) {
+        read->paused_at = ticks_now();
+        if (ticks_between(began, read->paused_at) >= budget)
             return true;
     }
     return false;
+}
+
+static bool unpack_some(struct exec *x, struct producer *producer)
+{
+    return long_read_go_on(x->worker, &((struct unpacking *)producer)->read);
 }
 
 static void free_unpacking(struct producer *producer)
@@ -53,13 +66,18 @@ static bool may_delay(const struct session *s)
            s->outcome == PARK_FRESH && s->queue == NULL && !(s->holding & HOLDS_OF_REQUEST);
 }
 
+static bool is_read(const struct entry *e)
+{
+    return e->status == PARSE_DONE && e->command != NULL &&
+           command_arity_ok(e->command->arity, e->request.argc) &&
+           (command_flags(e->command, &e->request) & (CMD_READONLY | CMD_PASSABLE));
+}
+
 /* A delayed write would be lost if its client closed the connection meanwhile. */
 static bool only_reads(const struct batch *b)
 {
     for (const struct entry *e = b->entries; e < b->entries + b->len; e++) {
-        if (e->status != PARSE_DONE || e->command == NULL ||
-            !command_arity_ok(e->command->arity, e->request.argc) ||
-            !(command_flags(e->command, &e->request) & (CMD_READONLY | CMD_PASSABLE)))
+        if (!is_read(e))
             return false;
     }
     return true;
@@ -92,6 +110,16 @@ static uint64_t queue_values(struct exec *x, const struct entry *e)
     return highest;
 }
 
+struct long_read long_read_begin(struct worker *w, const struct entry *e)
+{
+    struct long_read read = {0};
+
+    if (takes_steps(w) && w->exec.session->modes == 0 && is_read(e) && returns_values(e) &&
+        (read.ticket = queue_values(&w->exec, e)) != 0)
+        read.paused_at = ticks_now();
+    return read;
+}
+
 bool long_reads_delay(struct worker *w, const struct dispatch_input *in)
 {
     const struct batch *b = w->batch;
@@ -100,8 +128,7 @@ bool long_reads_delay(struct worker *w, const struct dispatch_input *in)
     struct unpacking *u;
     uint64_t highest = 0;
 
-    if (!unpack_ahead_is_on(x->local) || w->pack_budget.saturated > SATURATED_NS || w->last_call ||
-        w->finishing || !is_only_batch(w, in) || !may_delay(s) || !only_reads(b))
+    if (!takes_steps(w) || !is_only_batch(w, in) || !may_delay(s) || !only_reads(b))
         return false;
     x->session = s;
     for (const struct entry *e = b->entries; e < b->entries + b->len; e++) {
@@ -119,7 +146,7 @@ bool long_reads_delay(struct worker *w, const struct dispatch_input *in)
     }
     if (highest == 0 || (u = malloc(sizeof *u)) == NULL)
         return false;
-    *u = (struct unpacking){{.more = unpack_some, .free = free_unpacking}, highest, ticks_now()};
+    *u = (struct unpacking){{.more = unpack_some, .free = free_unpacking}, {highest, ticks_now()}};
     s->producer = &u->producer;
     return true;
 }

@@ -466,7 +466,7 @@ static bool relays_reads(struct conn *c)
 static void tell_if_here(struct worker *w, struct conn *c)
 {
     struct remote_request *g = request_of(c);
-    bool is_here = c->session.parked != PARK_CALL && !relays_reads(c);
+    bool is_here = c->session.parked != PARK_CALL && !relays_reads(c) && !inbound_is_delayed(c);
 
     if (is_here && !g->waits_here)
         inbound_put_parked(&w->out, w, g->asked.header.id, max_wait_for(w, &c->session));
@@ -543,7 +543,8 @@ static bool answer_in_order(struct worker *w, struct inbound *h, struct entry *e
     if (((asked->header.marks & PEER_FOLLOWS) && !pipeline_order_may_run(&h->pipeline_order, line)) ||
         ((asked->header.marks & PEER_IN_ROUND) && !round_order_admits(&h->round_order, x, e))) {
         inbound_put_status(x->out, w, &asked->header, PEER_ALONE);
-    } else if (inbound_has_line(x, h, asked, e)) {
+    } else if (inbound_has_line(x, h, asked, e) ||
+               (w->has_dictionary && line != 0 && inbound_delay(w, h, e, asked))) {
         s->parked = PARK_WAITING;
         s->park_until = s->park_look = (instant){0};
     } else {
@@ -725,7 +726,7 @@ static enum dispatch_status serve_again(struct worker *w, struct conn *c, struct
         c->session.parked = PARK_WAITING;
         return DISPATCH_PARKED;
     }
-    if (g->stood_behind)
+    if (inbound_end_delay(c) || g->stood_behind)
         c->session.outcome = PARK_FRESH; /* the request has not been executed before */
     g->stood_behind = false;
     x->backing = NULL;

@@ -208,6 +208,7 @@ void inbound_request_leave(struct conn *c)
 {
     struct inbound *h = c->inbound;
 
+    (void)inbound_end_delay(c);
     if (h->spare == c) {
         h->spare = NULL;
         return;
@@ -226,13 +227,6 @@ void inbound_withdraw(struct conn *c)
 }
 
 /* ---- links ---- */
-
-struct inbound_state {
-    uint64_t inbound_keys; /* value of link_demands() at the last check */
-    /* The links whose nodes have not proven their identity yet. */
-    struct inbound *strangers;
-    uint32_t strangers_len;
-};
 
 struct inbound_state *inbound_state_new(void)
 {
@@ -366,14 +360,15 @@ bool inbound_greet(struct worker *w, struct inbound *h, const struct peer_header
 
 /* ---- links whose key was removed ---- */
 
-/* BLPOP and similar requests may have got an element, but were not woken yet. They are answered now. */
+/* BLPOP and similar requests may have got an element, but were not woken yet. They are answered now, and so
+ * are delayed reads. */
 static void answer_served(struct worker *w, struct inbound *h)
 {
     struct conn *next;
 
     for (struct conn *c = h->waiting; c != NULL; c = next) {
         next = c->next;
-        if (!inbound_is_served(w, &c->session))
+        if (!inbound_is_delayed(c) && !inbound_is_served(w, &c->session))
             continue;
         conn_wake_later(c, PARK_WOKEN);
         conn_flush(c);
@@ -428,6 +423,7 @@ void inbound_turn(struct worker *w)
     if (demands != w->links->inbound->inbound_keys)
         follow_keys(w);
     w->links->inbound->inbound_keys = demands;
+    inbound_unpack(w);
 }
 
 /* ---- for tests ---- */

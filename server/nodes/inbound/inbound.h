@@ -37,6 +37,8 @@ struct inbound_state *inbound_state_new(void);
 /* In a cluster, call it at the end of each turn of the worker's event loop. Closes the oldest links
  * without a proven identity if there are too many, and ends links whose key was removed. */
 void inbound_turn(struct worker *worker);
+/* Returns true if the worker must not sleep, because inbound_turn() is unpacking values for reads. */
+bool inbound_has_work(const struct worker *worker);
 
 /* ---- for connections, which call these through core/hooks.h ---- */
 

@@ -8,6 +8,15 @@
 #include "server/nodes/inbound/inbound.h"
 #include "server/net/conn.h"
 #include "server/nodes/remote/link/handshake.h"
+#include "server/request/long_reads.h"
+
+struct inbound_state {
+    uint64_t inbound_keys; /* value of link_demands() at the last check */
+    /* The links whose nodes have not proven their identity yet. */
+    struct inbound *strangers;
+    uint32_t strangers_len;
+    struct remote_request *delayed; /* the oldest one is the first */
+};
 
 /* One incoming link. */
 struct inbound {
@@ -41,7 +50,9 @@ struct remote_request {
     uint64_t line; /* 0: the request has no client or no key, so it stands in no line */
     struct remote_request *before, *behind;
     bool stood_behind;
-    UT_hash_handle hh; /* for the last request of a line, in inbound->lines */
+    UT_hash_handle hh;     /* for the last request of a line, in inbound->lines */
+    struct long_read read; /* has a ticket while the request is in inbound_state.delayed */
+    struct remote_request *next_delayed, *prev_delayed;
 };
 
 static inline struct remote_request *request_of(struct conn *c)
@@ -108,6 +119,19 @@ void inbound_run_bundle(struct worker *w, struct inbound *h, unsigned first);
 bool inbound_greet(struct worker *w, struct inbound *h, const struct peer_header *header, struct slice body);
 /* Logs why a link is refused, and returns false. */
 bool inbound_turn_away(struct worker *w, const struct conn *link, enum handshake_fault fault);
+
+/* ---- delayed_reads.c ---- */
+/* Returns true if this entry of the batch has to wait, as the link's spare request. */
+bool inbound_delay(struct worker *w, struct inbound *h, const struct entry *e, const struct asked *asked);
+/* Call it when a request is executed again or closed. Returns false if it was not delayed. */
+bool inbound_end_delay(struct conn *request);
+/* Does the steps of one turn, and wakes the requests that are ready. */
+void inbound_unpack(struct worker *w);
+
+static inline bool inbound_is_delayed(struct conn *request)
+{
+    return request_of(request)->read.ticket != 0;
+}
 
 /* ---- frames.c ---- */
 /* Call this when a waiting request is about to end without a reply. Returns true if an element was already
