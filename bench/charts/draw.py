@@ -97,6 +97,23 @@ def stampedes() -> Chart:
                  ["Corral", "Redis"], [label(row) for row in rows], panels)
 
 
+def frameworks() -> Chart:
+    rows = {label(row): row for row in table("apps/README.md", "Row")}
+    sites = {"django": "Django", "rails": "Rails", "laravel": "Laravel", "symfony": "Symfony, without its file lock",
+             "flask": "Flask, with dogpile.cache's lock"}
+
+    def groups(workload: str, head: str) -> list[list[float]]:
+        """A cell begins with Redis, and ends with three nodes and the recipe. If all setups agree, it has one number."""
+        cells = [re.split("[/,]", cell(rows[f"{site}/{workload}"], head)) for site in sites]
+        return [[float(figures[-1]), float(figures[0])] for figures in cells]
+
+    return Chart("Cache stampedes in real frameworks",
+                 "Totals of twelve stampedes of ten visitors. Corral has three nodes, and protects the keys. Shorter is better.",
+                 ["Corral", "Redis"], list(sites.values()),
+                 [Panel("Database queries for new pages", "{:.0f}", groups("burst", "Queries")),
+                  Panel("Stale pages after edits during a query", "{:.0f}", groups("race", "Stale pages"))])
+
+
 def text(x: float, y: float, words: str, attributes: str = "") -> str:
     return f'<text x="{x:.0f}" y="{y:.0f}"{attributes}>{escape(words)}</text>'
 
@@ -134,7 +151,7 @@ def draw(chart: Chart) -> str:
 def main() -> None:
     if sys.argv[1:] not in ([], ["--check"]):
         sys.exit(__doc__)
-    for make in ordinary_load, saturated, memory, stampedes:
+    for make in ordinary_load, saturated, memory, stampedes, frameworks:
         file, picture = BENCH / "charts" / f"{make.__name__}.svg", draw(make())
         if not sys.argv[1:]:
             file.write_text(picture, encoding="utf-8")

@@ -73,7 +73,7 @@ missing()
     needs python3
     bench/charts/draw.py --check
     # The check must notice a new figure.
-    cp -r bench/charts bench/*.md "$BATS_TEST_TMPDIR"
+    cp -r bench/charts bench/apps bench/*.md "$BATS_TEST_TMPDIR"
     sed -i '/^| films, JSON /s/| [0-9]* |/| 12345 |/2' "$BATS_TEST_TMPDIR/MEMORY.md"
     run "$BATS_TEST_TMPDIR/charts/draw.py" --check
     [ "$status" -eq 1 ]

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""picture.py FILE [MINUTES] - takes the picture of the status page that README.md shows (docs/status.png).
+"""picture.py FILE [MINUTES] - takes the picture of the status page for the manual (docs/status.png).
 
 Three nodes from bin/ start empty, and fill up under a cache-aside load with a few stampedes. After ten minutes, Chromium
 takes the top of the page. Everything runs in a network namespace, so that the default ports are free."""
