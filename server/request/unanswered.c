@@ -48,7 +48,7 @@ static void visit(struct walk *walk, const struct entry *e)
         walk->in_multi = walk->skips = false;
     } else if (c->handler == cmd_watch) {
         walk->skips = true;
-    } else if (!walk->skips) {
+    } else if (!walk->skips && !(walk->in_multi && command_asks_all(command_row(c, &e->request)))) {
         (void)hints_note_in(walk->x, walk->db, c, &e->request);
     }
 }

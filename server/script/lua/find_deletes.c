@@ -1,8 +1,9 @@
 /* find_deletes.c - finds the keys that a script deletes unconditionally, for remote/ask/hints.h.
  *
  * The script runs in a Lua state of its own, which has no access to the store. It stops at its first command
- * other than DEL or UNLINK, because all that follows may depend on the reply. It runs twice, as if all keys
- * existed and as if none did, and only the deletes with which both runs begin count. */
+ * other than DEL or UNLINK, because all that follows may depend on the reply. A delete has a reply, too. So
+ * after a second delete, the script runs again with other guesses of which keys exist, and only the deletes
+ * with which all runs begin count. */
 #include "server/script/lua/inside.h"
 
 #include <lualib.h>
@@ -14,16 +15,20 @@
 
 /* Scripts fail by the thousand in an outage, so a dry run has to be short. */
 enum { TEXT_MAX = 8 << 10, BYTES_MAX = 4 << 20, LOOK_EVERY = 1000, LOOKS_MAX = 200, RUN_MAX_MS = 100 };
+/* The runs try all combinations for so many keys. Further keys repeat the pattern. */
+enum { GUESSED_KEYS = 3 };
 
 struct dry_run {
     const struct exec *x;
     const struct request *rq;
     struct slice text;
     uint32_t keys;
-    bool is_function, keys_exist;
+    bool is_function;
+    unsigned guess; /* a bit for each key that exists */
+    unsigned deletes, deleted_keys;
     size_t bytes;
     unsigned looks;
-    instant began;
+    instant began;    /* the first run */
     struct out names; /* key_names.h */
 };
 
@@ -82,6 +87,7 @@ static int redis_call(lua_State *lua)
 {
     struct dry_run *run = run_of(lua);
     struct request rq = {.argc = (uint32_t)lua_gettop(lua)};
+    lua_Integer found = 0;
 
     if (rq.argc < 2 || !is_delete(string_at(lua, 1)))
         return stop(lua);
@@ -93,10 +99,13 @@ static int redis_call(lua_State *lua)
     }
     if ((run->x->session->modes & SESSION_LIMITED) && !permit_quietly(run->x, command_find(rq.argv[0]), &rq))
         return stop(lua);
-    for (uint32_t i = 1; i < rq.argc; i++)
+    for (uint32_t i = 1; i < rq.argc; i++) {
         out_commit(&run->names,
                    key_name_put(out_room(&run->names, KEY_NAME_HEAD + rq.argv[i].len), 0, rq.argv[i]));
-    lua_pushinteger(lua, run->keys_exist ? rq.argc - 1 : 0);
+        found += (run->guess >> (run->deleted_keys++ % GUESSED_KEYS)) & 1;
+    }
+    run->deletes++;
+    lua_pushinteger(lua, found);
     return 1;
 }
 
@@ -127,6 +136,15 @@ static void push_strict_table(lua_State *lua)
     lua_pushcfunction(lua, stop);
     lua_setfield(lua, -2, "__index");
     lua_setmetatable(lua, -2);
+}
+
+/* A real script fails if it creates a global variable. */
+static void forbid_new_fields(lua_State *lua)
+{
+    (void)lua_getmetatable(lua, -1);
+    lua_pushcfunction(lua, stop);
+    lua_setfield(lua, -2, "__newindex");
+    lua_pop(lua, 1);
 }
 
 static void push_part_of(lua_State *lua, const char *library, const char *const *names)
@@ -190,6 +208,7 @@ static int execute(lua_State *lua)
         lua_setfield(lua, -3, "ARGV");
         lua_setfield(lua, -2, "KEYS");
     }
+    forbid_new_fields(lua);
     lua_setfenv(lua, -2);
     lua_sethook(lua, on_count, LUA_MASKCOUNT, LOOK_EVERY);
     lua_call(lua, 0, 0);
@@ -208,10 +227,21 @@ static struct slice run_once(struct dry_run *run)
 
     if (lua == NULL)
         return (struct slice){0};
-    run->began = clock_steady();
     (void)lua_cpcall(lua, execute, NULL);
     lua_close(lua);
     return (struct slice){run->names.data, run->names.failed ? 0 : run->names.len};
+}
+
+/* Returns the beginning of `names` that this run deletes, too. The last name may be incomplete. */
+static struct slice confirm(struct dry_run run, struct slice names)
+{
+    struct slice others = run_once(&run);
+    size_t len = 0;
+
+    while (len < names.len && len < others.len && names.data[len] == others.data[len])
+        len++;
+    out_free(&run.names);
+    return (struct slice){names.data, len};
 }
 
 static bool mentions_delete(struct slice text, const struct request *rq)
@@ -238,23 +268,22 @@ static struct slice without_shebang(struct slice text)
 static void visit_deletes(struct dry_run run, struct slice text, void (*visit)(void *arg, struct slice name),
                           void *arg)
 {
-    struct slice names, others = {0}, name, other;
-    struct dry_run second;
+    struct slice names, name;
+    struct dry_run first;
     uint8_t db;
 
     if (text.len == 0 || text.len > TEXT_MAX || text.data[0] == LUA_SIGNATURE[0] ||
         !mentions_delete(text, run.rq))
         return;
     run.text = without_shebang(text);
-    second = run;
-    second.keys_exist = true;
-    if ((names = run_once(&run)).len > 0)
-        others = run_once(&second);
-    while (key_name_cut(&names, &db, &name) && key_name_cut(&others, &db, &other) &&
-           slice_equals(name, other))
+    run.began = clock_steady();
+    first = run;
+    names = run_once(&first);
+    for (run.guess = 1; first.deletes > 1 && run.guess < 1 << GUESSED_KEYS; run.guess++)
+        names = confirm(run, names);
+    while (key_name_cut(&names, &db, &name))
         visit(arg, name);
-    out_free(&run.names);
-    out_free(&second.names);
+    out_free(&first.names);
 }
 
 /* Returns the library of the called function with a pin, or NULL. */

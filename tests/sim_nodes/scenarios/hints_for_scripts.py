@@ -9,6 +9,8 @@ REPEATED = [DELETE, "#!lua\n" + DELETE, "redis.pcall('UNLINK', KEYS[1]) return r
 NOT_REPEATED = [form % DELETE for form in (
     "if redis.call('get', KEYS[1]) ~= 'mine' then return 0 end %s", "if redis.call('del', 'other') == 0 then %s end",
     "if redis.call('del', 'other') == 1 then %s end", "if not cjson then %s end", "redis.pcall('select', 1) %s",
+    "if redis.call('del', 'a') == redis.call('del', 'b') then %s end", "if redis.call('del', 'a', 'b') ~= 1 then %s end",
+    "undeclared = 1 %s",
     "#!lua flags=no-writes\n%s", "while true do end %s", "local s = 'x' while true do s = s .. s end %s", "%s end")]
 DELETE_LISTED = "local keys = redis.call('smembers', KEYS[1]) redis.call('del', KEYS[1]) redis.call('del', unpack(keys))"
 LIBRARY = """#!lua name=cache
