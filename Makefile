@@ -357,7 +357,7 @@ $(FUZZ_TARGETS): $(OBJ)/fuzz/%: $(OBJ)/tests/fuzz/fuzz_%.o $(LIB) $(filter %.o,$
 
 SIMULATOR = $(filter-out $(OBJ)/bench/sim/main.o,$(SIM_OBJECTS))
 WHOLE_NODE_TARGETS = $(addprefix $(OBJ)/fuzz/,inbound answers feed_connection)
-$(addprefix $(OBJ)/fuzz/,script wire_item journal backup_cut replica feed feed_status notes move snapshot) $(WHOLE_NODE_TARGETS): LIBS := $(HIREDIS_LIBS) $(LIBS)
+$(addprefix $(OBJ)/fuzz/,script wire_item journal backup_cut replica feed feed_status notes move snapshot group_page) $(WHOLE_NODE_TARGETS): LIBS := $(HIREDIS_LIBS) $(LIBS)
 $(WHOLE_NODE_TARGETS): LDFLAGS += -Wl,--wrap=ticks_calibrate
 $(OBJ)/fuzz/trace: LIBS := $(ZLIB_LIBS) $(ZSTD_LIBS) $(LIBS)
 $(OBJ)/fuzz/trace: $(SIMULATOR)

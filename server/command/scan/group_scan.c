@@ -4,6 +4,7 @@
 
 #include <xxhash.h>
 
+#include "protocol/cut.h"
 #include "protocol/resp.h"
 #include "server/command/tags.h"
 #include "server/nodes/control/routes.h"
@@ -113,6 +114,34 @@ void group_scan_page(struct worker *w, const struct group_scan *scan, struct out
     while (cursor != 0 && ++steps < PAGE_STEPS && page->len < PAGE_BYTES);
     out_format(page, ":-1\r\n:%" PRIu64 "\r\n:%" PRId64 "\r\n:%d\r\n", cursor, group_scan_layout(w),
                has_shared || shares_keys(w->server));
+}
+
+static bool next_number(struct slice *page, int64_t *number)
+{
+    struct slice reply;
+
+    return cut_reply(page, &reply) && cut_integer(reply, number);
+}
+
+bool group_page_cut_match(struct slice *page, uint32_t names, uint32_t *index, struct slice *key)
+{
+    struct slice left = *page, reply;
+    int64_t number;
+
+    if (!next_number(&left, &number) || number < 0 || number >= names || !cut_reply(&left, &reply) ||
+        !cut_bulk(reply, key) || key->len > STORE_KEY_MAX)
+        return false;
+    *index = (uint32_t)number;
+    *page = left;
+    return true;
+}
+
+bool group_page_read_end(struct slice rest, struct group_page_end *end)
+{
+    int64_t mark;
+
+    return next_number(&rest, &mark) && mark == -1 && next_number(&rest, &end->cursor) && end->cursor >= 0 &&
+           next_number(&rest, &end->layout) && next_number(&rest, &end->has_joint_keys);
 }
 
 bool group_scan_is_asked(const struct request *rq)

@@ -25,6 +25,15 @@ uint32_t group_scan_rank(const struct slice *names, uint32_t len, struct slice n
 int64_t group_scan_layout(const struct worker *w);
 void group_scan_page(struct worker *w, const struct group_scan *scan, struct out *page);
 
+struct group_page_end {
+    int64_t cursor, layout, has_joint_keys;
+};
+
+/* Cuts the next match from a page for so many names. If it returns false, `page` is unchanged. */
+bool group_page_cut_match(struct slice *page, uint32_t names, uint32_t *index, struct slice *key);
+/* Reads what follows the matches. Returns false if the page is malformed. */
+bool group_page_read_end(struct slice rest, struct group_page_end *end);
+
 bool group_scan_is_asked(const struct request *rq);
 /* Replies with a page, as one bulk string. */
 void group_scan_serve(struct exec *x, const struct request *rq);

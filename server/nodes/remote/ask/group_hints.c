@@ -174,31 +174,22 @@ void group_hints_note(struct group_hints *all, int db, const struct request *rq,
 
 /* ---- scanning one node ---- */
 
-static bool next_number(struct slice *page, int64_t *number)
-{
-    struct slice reply;
-
-    return cut_reply(page, &reply) && cut_integer(reply, number);
-}
-
 static bool read_page(struct node_scan *s, struct slice page)
 {
     struct pass *pass = &s->all->pass;
     const struct group_batch *b = pass->batch;
-    int64_t index, cursor, layout, has_joint_keys;
-    struct slice reply, key;
+    struct group_page_end end;
+    struct slice key;
+    uint32_t index;
 
-    while (next_number(&page, &index) && index >= 0) {
-        if (index >= b->len || !cut_reply(&page, &reply) || !cut_bulk(reply, &key) || key.len > STORE_KEY_MAX)
-            return false;
+    while (group_page_cut_match(&page, b->len, &index, &key))
         hints_add(s->all->hints, b->db, key, b->guards[index]);
-    }
-    if (!next_number(&page, &cursor) || !next_number(&page, &layout) || !next_number(&page, &has_joint_keys))
+    if (!group_page_read_end(page, &end))
         return false;
-    pass->has_moves |= layout == 0 || layout != b->layout;
-    pass->has_joint_keys |= has_joint_keys != 0;
-    s->cursor = (uint64_t)cursor;
-    s->has_ended = cursor == 0;
+    pass->has_moves |= end.layout == 0 || end.layout != b->layout;
+    pass->has_joint_keys |= end.has_joint_keys != 0;
+    s->cursor = (uint64_t)end.cursor;
+    s->has_ended = end.cursor == 0;
     wake_in(s->all, 1);
     return true;
 }
