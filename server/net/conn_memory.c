@@ -91,10 +91,13 @@ bool conn_is_spared(const struct conn *c)
 }
 
 /* Reports changes of the memory to the store and to overload.h. Many small changes are reported together. If
- * a large buffer is freed, the function that frees it reports this. */
-static void tell_memory(struct worker *w, int64_t more)
+ * a large blob is freed, the function that frees it reports this. If megabytes of other buffers are freed,
+ * the next measurement notices it. */
+static void tell_memory(struct worker *w, int64_t more, int64_t more_blobs)
 {
-    if (more > -MEMORY_TELL_BYTES)
+    enum { LARGE_BYTES = 4 << 20 };
+
+    if (more > -MEMORY_TELL_BYTES || (more > -LARGE_BYTES && more_blobs > -MEMORY_TELL_BYTES))
         w->untold_bytes += more;
     if (w->untold_bytes >= MEMORY_TELL_BYTES) {
         memory_take(w->server, (uint64_t)w->untold_bytes);
@@ -150,7 +153,7 @@ void conn_account(struct conn *c)
     c->values = values;
     if (owned == c->owned)
         return;
-    tell_memory(w, (int64_t)owned - (int64_t)c->owned);
+    tell_memory(w, (int64_t)owned - (int64_t)c->owned, (int64_t)blob - (int64_t)c->owned_blob);
     overload_add(c, (int64_t)owned - (int64_t)c->owned, (int64_t)blob - (int64_t)c->owned_blob);
     lets_go = c->owned_blob >= blob + LARGE;
     c->owned = owned;

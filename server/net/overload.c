@@ -34,9 +34,10 @@ bool overload_is_on(struct server *server)
 
 bool overload_is_far(struct server *server, size_t more)
 {
-    uint64_t most = server_client_bytes_max(server);
+    enum { MEMORY_PART = 16 };
+    uint64_t most = server_client_bytes_max(server), bytes = server_client_bytes(server) + more;
 
-    return most == 0 || server_client_bytes(server) + more <= most / 2;
+    return (most == 0 || bytes <= most / 2) && bytes <= server_memory_limit(&server->options) / MEMORY_PART;
 }
 
 bool overload_would_be_near(struct server *server, size_t more)

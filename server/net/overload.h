@@ -32,7 +32,8 @@ bool overload_is_on(struct server *server);
 /* Returns true if the clients would use more than three quarters of the limit after one of them took `more`
  * bytes. Any thread may call it. */
 bool overload_would_be_near(struct server *server, size_t more);
-/* Returns true if they would still use at most half of the limit, so that memory may be spent on speed. */
+/* Returns true if memory may be spent on speed: they would still use at most half of the limit, and at most a
+ * sixteenth of maxmemory, because items are evicted for it. */
 bool overload_is_far(struct server *server, size_t more);
 /* The memory that all clients use, and its limit; 0 means no limit. Any thread may call them. */
 uint64_t server_client_bytes(struct server *server);

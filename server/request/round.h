@@ -26,8 +26,8 @@
  *    these keys, because a fan-out would then take a round trip for each key. PUBLISH has no key, so by
  *    rule 1 it waits for all earlier writes.
  * 5. A round has at most BATCH_EXTENDED requests and ROUND_KEYS keys, and takes about 1 MB of input
- *    (net/window.h). Each node stops after ROUND_REPLY_BYTES of replies. If the clients use more than half of
- *    their memory, a round ends with its batch.
+ *    (net/window.h). Each node stops after ROUND_REPLY_BYTES of replies. If the clients use much memory
+ *    (overload_is_far()), a round ends with its batch.
  * 6. An older node, or one whose link is not working, only gets requests with one key from among the first
  *    BATCH of a round. It keeps their order within a bundle, and among those that are sent by themselves
  *    (inbound/pipeline_order.h).
