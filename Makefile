@@ -408,7 +408,7 @@ RUN_TESTS = $(if $(strip $(CMOCKA_LIBS)),,$(error The tests need libcmocka-dev: 
             CORRAL_BIN="$(CURDIR)/$(BIN)" OBJ="$(OBJ)" VARIANT="$(VARIANT)" ONLY="$(ONLY)" $(TEST_RUNNER) tests/run
 
 # `make test` leaves out these programs, and the system tests with the tag `extended`. ONLY finds them, too.
-EXTENDED = sim_cluster/sim cluster/test_replication_model $(addprefix cluster/voters/test_,leases voter_game) \
+EXTENDED = sim_cluster/sim cluster/test_replication_model cluster/granule/test_leases cluster/voters/test_voter_game \
            $(addprefix server/evict/test_,shadow traces) $(addprefix server/store/test_,memory packing) wire/test_crowd
 EXTENDED_PROGRAMS = $(filter $(addprefix $(OBJ)/tests/,$(EXTENDED)),$(CHOSEN_PROGRAMS))
 
@@ -425,7 +425,7 @@ test-extended: test-programs ## run only what test-all adds to test
 
 # The quick tier leaves out the programs that need other servers, or that search or simulate for seconds.
 NOT_QUICK = wire/% bench/sim/test_replay_compiled $(addprefix cluster/test_,placement_figures replication_model) \
-            cluster/real/test_real_transport $(addprefix cluster/voters/test_,failover leases paxos voter_game) \
+            cluster/real/test_real_transport cluster/granule/% $(addprefix cluster/voters/test_,paxos voter_game) \
             server/base/test_moderation $(addprefix server/evict/test_,shadow traces) \
             $(addprefix server/store/test_,adaptive dropped expire memory new_keys packing scan small_shards store store_threads)
 QUICK_PROGRAMS = $(filter-out $(addprefix $(OBJ)/tests/,$(NOT_QUICK)) $(WHOLE_NODE_TARGETS),$(TESTS) $(FUZZ_TARGETS))

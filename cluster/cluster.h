@@ -214,7 +214,7 @@ enum cluster_disk cluster_vote_disk(const struct cluster *);
 bool cluster_voters_are_lost(struct cluster *);
 
 /* Reports whether the option keep has rules. Only then does this node wait for the return of nodes that have
- * vanished without a valid standby (voters/leases_wait.c). */
+ * vanished without a valid standby (granule/leases_wait.c). */
 void cluster_set_keeps_keys(struct cluster *, bool keeps_keys);
 /* Returns for how many granules it waits in this way. */
 unsigned cluster_awaited_granules(const struct cluster *);
@@ -331,7 +331,8 @@ bool cluster_may_have_taken_majority(const struct cluster *);
  * it, or because other nodes need its vote to move theirs. */
 bool cluster_is_moving(struct cluster *);
 
-/* What a node keeps in a file if the whole cluster stops (voters/leases_keep.c). It can be used only once. */
+/* What a node keeps in a file if the whole cluster stops (granule/leases_save.c). It can be used only once.
+ */
 struct cluster_kept {
     struct node_id id;
     uint64_t list;            /* a hash of the record of voters */

@@ -3,7 +3,7 @@
 #define CORRAL_GRANULE_H
 
 #include "cluster/manifest.h"
-#include "cluster/voters/serving_lease.h"
+#include "cluster/granule/serving_lease.h"
 
 /* A granule that this node has transferred, with the first process that asked for its data epoch. */
 struct yielded {

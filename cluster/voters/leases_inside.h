@@ -1,5 +1,4 @@
-/* leases_inside.h - internal structs and functions of leases.c, leases_*.c, binding.c, failover.c and
- * manifest.c */
+/* leases_inside.h - internal structs and functions that voters/ and granule/ share */
 #ifndef CORRAL_LEASES_INSIDE_H
 #define CORRAL_LEASES_INSIDE_H
 
@@ -94,7 +93,7 @@ struct leases {
     bool has_quorum;   /* in this round; see wait_note_quorum() */
     int64_t *until_us; /* for each granule; see the hook `leased` */
     uint32_t *items;   /* the values that were published last */
-    bool will_save;    /* this node has left, and its items will be saved; see leases_keep.c */
+    bool will_save;    /* this node has left, and its items will be saved; see leases_save.c */
     int64_t started_us;
     int64_t rest_since_us, rest_asked_us; /* for notes_all_rest() */
     int64_t whole_us;          /* for leases_wait_for_items(): since when all granules have been served */
@@ -289,7 +288,7 @@ bool failover_receive(struct cluster *, unsigned granule, const struct data_epoc
 bool failover_round(struct cluster *);
 void failover_message(struct cluster *, const struct message_sender *from, const struct grant_message *);
 
-/* ---- leases_keep.c: the whole cluster stops and starts ---- */
+/* ---- leases_save.c: the whole cluster stops and starts ---- */
 /* Called directly after the start of the voter: uses the entries from the file. */
 void leases_recall_voter(struct cluster *);
 /* Returns the time until which this node waits for voters that can vouch for its items from the file. */

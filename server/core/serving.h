@@ -1,7 +1,7 @@
 /* serving.h - until when this node may serve its keys. Workers check this before they send replies.
  *
  * With `consistency strict`, a node only serves keys while it has a serving lease from a majority of the
- * voters (voters/serving_lease.h). The control thread stores here how much time is left. But the process can
+ * voters (granule/serving_lease.h). The control thread stores here how much time is left. But the process can
  * freeze at any moment, and for any time. So a worker executes a batch, then checks the clock, and only then
  * sends the replies. If the lease was still valid at this moment, the replies are correct, however late they
  * arrive.

@@ -6,7 +6,7 @@
  * 2. The file gets its name only when it is complete. A file of another program is neither removed nor
  *    overwritten.
  * 3. A node of a cluster saves only the items that no other node takes, because all nodes stop. It also saves
- *    what the voters need to know at the next start (cluster/voters/leases_keep.c). They decide which items
+ *    what the voters need to know at the next start (cluster/granule/leases_save.c). They decide which items
  *    are still valid.
  * 4. If something cannot be read, its keys are misses.
  * 5. If a node starts while the previous process still writes, it waits. If another process has saved its

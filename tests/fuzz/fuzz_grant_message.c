@@ -4,7 +4,7 @@
  * question, and a node as a reply. Both must stay valid. */
 #include "cluster/placement.h"
 #include "cluster/voters/grant_message.h"
-#include "cluster/voters/serving_lease.h"
+#include "cluster/granule/serving_lease.h"
 #include "cluster/transport.h"
 #include "tests/fuzz/target.h"
 

@@ -10,7 +10,7 @@
  * after the next start. A voter may also have a vote file, of which a crash loses what was not synced. A
  * substitute may run at its address meanwhile (cluster/voters/leases_seeds.c).
  *
- * A node can also have a standby, which keeps a copy of its value (cluster/voters/failover.c). The game
+ * A node can also have a standby, which keeps a copy of its value (cluster/granule/failover.c). The game
  * checks that no standby serves a stale copy. It follows the rules of server/nodes/standby: clients see a
  * change only after the standby has deleted its copy, or has been fenced. The recipient of a transfer can
  * send the data epoch to its standby before any voter knows it. And the donor can offer its items to another
@@ -21,7 +21,7 @@
 #ifndef CORRAL_TESTS_VOTER_GAME_H
 #define CORRAL_TESTS_VOTER_GAME_H
 
-#include "cluster/voters/serving_lease.h"
+#include "cluster/granule/serving_lease.h"
 
 #define GAME_MISTAKES(X)                                                                                     \
     X(NO_MISTAKE, "")                                                                                        \

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "cluster/voters/serving_lease.h"
+#include "cluster/granule/serving_lease.h"
 
 enum { T = 10000, GRANULES = 4, LIST = 7, ALICE = 1, BOB = 2, VOTERS = 3 };
 

@@ -1,4 +1,4 @@
-#include "cluster/voters/serving_lease.h"
+#include "cluster/granule/serving_lease.h"
 
 #include <string.h>
 

@@ -1,4 +1,4 @@
-/* leases_keep.c - what a node keeps in a file while the whole cluster is stopped
+/* leases_save.c - what a node keeps in a file while the whole cluster is stopped
  *
  * If no other node can take the granules of a stopping node, it saves their items. For the voters, this is a
  * transfer from this process to the next one of the same node (serving_lease_save()). So the next process may
