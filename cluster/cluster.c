@@ -167,8 +167,7 @@ static int by_id(const void *a, const void *b)
 /* Collects the living members, sorted by id. Returns false if memory is short. */
 static bool gather_members(struct cluster *c, size_t *count)
 {
-    uint32_t live = membership_live(c->members) + 1, cursor = 0;
-    const struct record *r;
+    uint32_t live = membership_live(c->members) + 1;
 
     if (live > c->parts_room) {
         struct view_member *parts = realloc(c->parts, 2 * live * sizeof *parts);
@@ -178,7 +177,7 @@ static bool gather_members(struct cluster *c, size_t *count)
         c->parts_room = 2 * live;
     }
     *count = 0;
-    while ((r = membership_next(c->members, &cursor)) != NULL) {
+    FOR_EACH_MEMBER (r, c->members) {
         if (r->state > MEMBER_SUSPECT || (c->left && node_id_equals(&r->id, &c->self)))
             continue;
         CHECK(*count < c->parts_room);
@@ -334,10 +333,9 @@ bool cluster_settled(struct cluster *c)
 /* Returns true if most of the known members live. Members that left as planned do not count. */
 static bool sees_most(const struct cluster *c)
 {
-    uint32_t known = 0, cursor = 0;
-    const struct record *r;
+    uint32_t known = 0;
 
-    while ((r = membership_next(c->members, &cursor)) != NULL)
+    FOR_EACH_MEMBER (r, c->members)
         known += r->state != MEMBER_LEFT;
     return 2 * membership_live(c->members) > known;
 }

@@ -23,11 +23,9 @@ bool leases_rule(const struct cluster *c)
 struct leases_others leases_others(const struct cluster *c)
 {
     struct leases_others others = {.without = 0};
-    const struct record *r;
     struct vitals vitals;
-    uint32_t cursor = 0;
 
-    while ((r = membership_next(c->members, &cursor)) != NULL) {
+    FOR_EACH_MEMBER (r, c->members) {
         if (r->state > MEMBER_SUSPECT || node_id_equals(&r->id, &c->self) ||
             membership_find(c->members, &r->id, &vitals) == NULL || vitals.epoch == 0)
             continue;

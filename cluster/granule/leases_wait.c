@@ -126,11 +126,9 @@ bool wait_for_voters(struct cluster *c, unsigned g, int64_t now)
 /* A node without its state file returns with a new id. */
 static bool has_successor(const struct cluster *c, const struct record *dead)
 {
-    const struct record *r;
-    uint32_t cursor = 0;
-
-    while (dead->state == MEMBER_DEAD && (r = membership_next(c->members, &cursor)) != NULL) {
-        if (r->state == MEMBER_ALIVE && address_equals(&r->address, &dead->address))
+    FOR_EACH_MEMBER (r, c->members) {
+        if (dead->state == MEMBER_DEAD && r->state == MEMBER_ALIVE &&
+            address_equals(&r->address, &dead->address))
             return true;
     }
     return false;

@@ -266,12 +266,11 @@ static unsigned news_packet(struct cluster *c, unsigned most, unsigned rounds, s
  * the array. */
 static const struct record **others(const struct cluster *c, size_t *count)
 {
-    const struct record **all = malloc((membership_live(c->members) + 1) * sizeof *all), *r;
-    uint32_t cursor = 0;
+    const struct record **all = malloc((membership_live(c->members) + 1) * sizeof *all);
 
     *count = 0;
-    while (all != NULL && (r = membership_next(c->members, &cursor)) != NULL)
-        if (r->state <= MEMBER_SUSPECT && !node_id_equals(&r->id, &c->self))
+    FOR_EACH_MEMBER (r, c->members)
+        if (all != NULL && r->state <= MEMBER_SUSPECT && !node_id_equals(&r->id, &c->self))
             all[(*count)++] = r;
     return all;
 }

@@ -159,6 +159,10 @@ bool membership_forget(struct membership *, const struct node_id *);
 /* Returns the next member, including this node, or NULL after the last one. *cursor starts at 0. The result
  * is valid until the next event. */
 const struct record *membership_next(const struct membership *, uint32_t *cursor);
+/* Declares `r`, and loops over these members. The outer loop runs once, so `break` works. */
+#define FOR_EACH_MEMBER(r, members)                                                                          \
+    for (uint32_t cursor_ = 0; cursor_ != UINT32_MAX; cursor_ = UINT32_MAX)                                  \
+        for (const struct record *r; (r = membership_next(members, &cursor_)) != NULL;)
 /* Returns NULL if the node is unknown. `out` may be NULL. */
 const struct record *membership_find(const struct membership *, const struct node_id *, struct vitals *out);
 /* Returns the note about a member, which the caller may change, or NULL if the node is unknown. */

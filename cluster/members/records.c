@@ -148,10 +148,8 @@ void records_announce(struct membership *m)
 static bool half_are_on_probation(const struct membership *m, unsigned more)
 {
     unsigned owners = 0, on_probation = more;
-    const struct record *r;
-    uint32_t cursor = 0;
 
-    while ((r = membership_next(m, &cursor)) != NULL) {
+    FOR_EACH_MEMBER (r, m) {
         if (r->state > MEMBER_SUSPECT || r->weight == 0)
             continue;
         owners++;

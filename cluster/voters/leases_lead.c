@@ -35,10 +35,7 @@ enum {
 
 static bool is_taken(const struct cluster *c, const struct address *at)
 {
-    const struct record *r;
-    uint32_t cursor = 0;
-
-    while ((r = membership_next(c->members, &cursor)) != NULL)
+    FOR_EACH_MEMBER (r, c->members)
         if (r->state <= MEMBER_SUSPECT && address_equals(&r->address, at))
             return true;
     return false;
@@ -48,10 +45,9 @@ static bool is_taken(const struct cluster *c, const struct address *at)
  * present voters are known by their ids. */
 static bool lists_differ(const struct cluster *c)
 {
-    const struct record *r;
-    uint32_t cursor = 0;
-
-    while (c->leases->record.number == 0 && (r = membership_next(c->members, &cursor)) != NULL) {
+    if (c->leases->record.number > 0)
+        return false;
+    FOR_EACH_MEMBER (r, c->members) {
         const struct voter_note *note = r->state <= MEMBER_SUSPECT ? notes_of(c, r) : NULL;
 
         if (note != NULL && !node_id_equals(&r->id, &c->self) && note->list != c->leases->list)
@@ -71,10 +67,7 @@ static bool is_voter_at(const struct voters_record *present, unsigned voter, con
 
 static bool has_left(const struct cluster *c, const struct voters_record *present, unsigned voter)
 {
-    const struct record *r;
-    uint32_t cursor = 0;
-
-    while ((r = membership_next(c->members, &cursor)) != NULL)
+    FOR_EACH_MEMBER (r, c->members)
         if (r->state == MEMBER_LEFT && is_voter_at(present, voter, r))
             return true;
     return false;
@@ -159,11 +152,10 @@ static unsigned points_of(const struct cluster *c, const struct record *r, const
 /* Returns the best node that is ready, and neither in `w` nor in `but`. Returns NULL if there is none. */
 static const struct record *best_for(const struct cluster *c, const struct wish *w, const struct wish *but)
 {
-    const struct record *r, *best = NULL;
+    const struct record *best = NULL;
     unsigned most = 0, points;
-    uint32_t cursor = 0;
 
-    while ((r = membership_next(c->members, &cursor)) != NULL) {
+    FOR_EACH_MEMBER (r, c->members) {
         if (r->state != MEMBER_ALIVE || r->probation > 0 || !notes_say(c, r, NODE_IS_READY) ||
             has(w, &r->id) || has(but, &r->id))
             continue;
@@ -215,11 +207,10 @@ static bool list_voters(const struct cluster *c, struct wish *w)
 static bool zones_suffice(const struct cluster *c, unsigned size)
 {
     struct wish w = {.count = 0};
-    const struct record *r;
-    uint32_t cursor = 0;
 
-    while (w.count < size && (r = membership_next(c->members, &cursor)) != NULL)
-        if (r->state <= MEMBER_SUSPECT && r->zone[0] != '\0' && count_in_zone(c, &w, r->zone) < size / 2)
+    FOR_EACH_MEMBER (r, c->members)
+        if (w.count < size && r->state <= MEMBER_SUSPECT && r->zone[0] != '\0' &&
+            count_in_zone(c, &w, r->zone) < size / 2)
             add(&w, &r->id, &r->address);
     return w.count == size;
 }
@@ -388,10 +379,9 @@ static bool name_voters(const struct cluster *c, struct voters_record *present)
 {
     static const struct node_id unknown;
     struct voter_sets sets = voters_sets(present);
-    const struct record *r;
-    uint32_t cursor = 0, known = 0;
+    uint32_t known = 0;
 
-    while ((r = membership_next(c->members, &cursor)) != NULL)
+    FOR_EACH_MEMBER (r, c->members)
         for (unsigned s = 0; s < present->count; s++)
             if (node_id_equals(&present->voter[s].id, &unknown) &&
                 address_equals(&present->voter[s].at, &r->address) &&
@@ -405,11 +395,9 @@ static bool name_voters(const struct cluster *c, struct voters_record *present)
 /* A suspected donor may have no granules any more, while its recipients still wait for the data epochs. */
 static bool standbys_may_be_needed(const struct cluster *c)
 {
-    const struct record *r;
-    uint32_t cursor = 0;
     unsigned g = 0;
 
-    while ((r = membership_next(c->members, &cursor)) != NULL)
+    FOR_EACH_MEMBER (r, c->members)
         if (r->state == MEMBER_SUSPECT)
             return true;
     while (g < granules_of(c) && cluster_life(c, &holders_at(c->table, g)->holder) == HOLDER_LIVES)
@@ -506,10 +494,7 @@ int64_t leading_next_us(const struct cluster *c)
  * yet. */
 static bool has_successor(const struct cluster *c, const struct voters_record *present)
 {
-    const struct record *r;
-    uint32_t cursor = 0;
-
-    while ((r = membership_next(c->members, &cursor)) != NULL)
+    FOR_EACH_MEMBER (r, c->members)
         if (r->state == MEMBER_ALIVE && r->probation == 0 && !notes_say(c, r, NODE_STOPS) &&
             !notes_say(c, r, NODE_FORGETS) && voters_find(present, &r->id) == present->count)
             return true;
@@ -530,10 +515,7 @@ bool leading_just_leaves(const struct cluster *c, unsigned voter)
 /* A suspected node cannot become a voter, but this changes soon: it objects, or is declared dead. */
 static bool some_are_suspected(const struct cluster *c)
 {
-    const struct record *r;
-    uint32_t cursor = 0;
-
-    while ((r = membership_next(c->members, &cursor)) != NULL)
+    FOR_EACH_MEMBER (r, c->members)
         if (r->state == MEMBER_SUSPECT && !notes_say(c, r, NODE_STOPS) && !notes_say(c, r, NODE_FORGETS))
             return true;
     return false;
@@ -566,16 +548,16 @@ bool leading_may_be_needed(const struct cluster *c)
     struct voters_record present = leases_record(c);
     struct voter_sets sets = voters_sets(&present);
     unsigned self = voters_find(&present, &c->self);
-    uint32_t cursor = 0, others = 0;
-    const struct record *r;
+    uint32_t others = 0;
     bool some_are_missing = false;
 
-    while ((r = membership_next(c->members, &cursor)) != NULL)
+    FOR_EACH_MEMBER (r, c->members)
         some_are_missing |= r->state == MEMBER_DEAD && r->weight > 0;
     if (!some_are_missing || self == present.count)
         return false;
     for (unsigned s = 0; s < present.count; s++) {
-        r = leases_who_has(c, s);
+        const struct record *r = leases_who_has(c, s);
+
         others |= (uint32_t)(r != NULL ? !notes_say(c, r, NODE_STOPS) : !has_left(c, &present, s)) << s;
     }
     others &= ~(1U << self);
@@ -585,10 +567,7 @@ bool leading_may_be_needed(const struct cluster *c)
 /* Returns true if another node can be a voter of the next record, and if all nodes know records. */
 static bool another_can_vote(const struct cluster *c)
 {
-    const struct record *r;
-    uint32_t cursor = 0;
-
-    while ((r = membership_next(c->members, &cursor)) != NULL)
+    FOR_EACH_MEMBER (r, c->members)
         if (r->state <= MEMBER_SUSPECT && !node_id_equals(&r->id, &c->self) && !notes_say(c, r, NODE_STOPS) &&
             !notes_say(c, r, NODE_FORGETS))
             return notes_are_complete(c);
@@ -604,10 +583,7 @@ bool leading_is_stuck(const struct cluster *c)
 
 static bool some_disk_fails(const struct cluster *c)
 {
-    const struct record *r;
-    uint32_t cursor = 0;
-
-    while ((r = membership_next(c->members, &cursor)) != NULL)
+    FOR_EACH_MEMBER (r, c->members)
         if (r->state <= MEMBER_SUSPECT && notes_disk_fails(c, r))
             return true;
     return false;
@@ -658,15 +634,13 @@ void leases_drain(struct cluster *c)
 bool cluster_voters_are_lost(struct cluster *c)
 {
     struct voters_record next = {.count = 0};
-    const struct record *r;
-    uint32_t cursor = 0;
     struct wish w = {.count = 0};
 
     if (!leases_kept(c) || cluster_hears_voters(c) || c->draining || c->left)
         return false;
     add(&w, &c->self, &membership_find(c->members, &c->self, NULL)->address);
-    while (w.count < 3 && (r = membership_next(c->members, &cursor)) != NULL)
-        if (r->state == MEMBER_ALIVE && !has(&w, &r->id) && notes_of(c, r) != NULL &&
+    FOR_EACH_MEMBER (r, c->members)
+        if (w.count < 3 && r->state == MEMBER_ALIVE && !has(&w, &r->id) && notes_of(c, r) != NULL &&
             !notes_say(c, r, NODE_STOPS) && !notes_say(c, r, NODE_FORGETS))
             add(&w, &r->id, &r->address);
     next.count = w.count == 3 ? 3 : 1;

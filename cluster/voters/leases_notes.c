@@ -72,11 +72,8 @@ void notes_tell_voters(struct cluster *c)
 
 void notes_tell_all(struct cluster *c)
 {
-    const struct record *r;
-    uint32_t cursor = 0;
-
     notes_tell_voters(c);
-    while ((r = membership_next(c->members, &cursor)) != NULL)
+    FOR_EACH_MEMBER (r, c->members)
         if (r->state <= MEMBER_SUSPECT && voters_find(&c->leases->record, &r->id) == c->leases->record.count)
             tell(c, &r->address, false);
 }
@@ -85,10 +82,9 @@ void notes_ask(struct cluster *c)
 {
     struct leading *lead = &c->leases->leading;
     struct voters_record voters = leases_record(c);
-    const struct record *r;
-    uint32_t cursor = 0, place = 0, asked = 0;
+    uint32_t place = 0, asked = 0;
 
-    while ((r = membership_next(c->members, &cursor)) != NULL) {
+    FOR_EACH_MEMBER (r, c->members) {
         if (r->state > MEMBER_SUSPECT || node_id_equals(&r->id, &c->self))
             continue;
         place++;
@@ -109,10 +105,7 @@ bool notes_heard_since(const struct cluster *c, const struct record *r, int64_t 
 
 void notes_ask_unheard(struct cluster *c, int64_t since_us)
 {
-    const struct record *r;
-    uint32_t cursor = 0;
-
-    while ((r = membership_next(c->members, &cursor)) != NULL)
+    FOR_EACH_MEMBER (r, c->members)
         if (r->state == MEMBER_ALIVE && !notes_heard_since(c, r, since_us))
             tell(c, &r->address, true);
 }
@@ -133,8 +126,6 @@ bool notes_all_rest(struct cluster *c, bool moves)
     enum { AGAIN_US = 100 * 1000, SILENT_US = 20 * 1000 * 1000 };
     struct leases *l = c->leases;
     int64_t now = cluster_now(c);
-    const struct record *r;
-    uint32_t cursor = 0;
     bool rest = true, asks;
 
     if (!leases_rule(c) || !is_voter(c) || leases_lost_most(c))
@@ -146,7 +137,7 @@ bool notes_all_rest(struct cluster *c, bool moves)
     if (l->rest_since_us == 0)
         l->rest_since_us = now;
     asks = now - l->rest_asked_us >= AGAIN_US;
-    while ((r = membership_next(c->members, &cursor)) != NULL) {
+    FOR_EACH_MEMBER (r, c->members) {
         const struct voter_note *note = r->state <= MEMBER_SUSPECT ? notes_of(c, r) : NULL;
 
         /* A node that has said nothing yet, or that stays silent, may be frozen. */
@@ -189,10 +180,7 @@ bool notes_disk_fails(const struct cluster *c, const struct record *r)
 /* A node that stops tells this to the voters first, and its weight of 0 arrives a moment later. */
 bool notes_others_stay(const struct cluster *c)
 {
-    const struct record *r;
-    uint32_t cursor = 0;
-
-    while ((r = membership_next(c->members, &cursor)) != NULL)
+    FOR_EACH_MEMBER (r, c->members)
         if (r->state <= MEMBER_SUSPECT && r->weight > 0 && !notes_say(c, r, NODE_STOPS) &&
             !node_id_equals(&r->id, &c->self))
             return true;
@@ -201,10 +189,7 @@ bool notes_others_stay(const struct cluster *c)
 
 bool notes_are_complete(const struct cluster *c)
 {
-    const struct record *r;
-    uint32_t cursor = 0;
-
-    while ((r = membership_next(c->members, &cursor)) != NULL)
+    FOR_EACH_MEMBER (r, c->members)
         if (r->state <= MEMBER_SUSPECT && !node_id_equals(&r->id, &c->self) && notes_of(c, r) == NULL)
             return false;
     return true;

@@ -23,10 +23,7 @@ bool seeds_include(const struct cluster *c, const struct address *at)
 
 bool seeds_are_common(const struct cluster *c)
 {
-    const struct record *r;
-    uint32_t cursor = 0;
-
-    while ((r = membership_next(c->members, &cursor)) != NULL) {
+    FOR_EACH_MEMBER (r, c->members) {
         const struct voter_note *note = notes_of(c, r);
 
         if (r->state <= MEMBER_SUSPECT && !node_id_equals(&r->id, &c->self) &&

@@ -138,12 +138,11 @@ bool sync_is_stuck(const struct cluster *c)
 
 static bool has_shrunk(const struct cluster *c, int64_t now)
 {
-    uint32_t members = 0, cursor = 0;
-    const struct record *r;
+    uint32_t members = 0;
 
     if (now - c->members_us < SHRUNK_US || !cluster_hears_voters(c))
         return false;
-    while ((r = membership_next(c->members, &cursor)) != NULL)
+    FOR_EACH_MEMBER (r, c->members)
         members += r->state != MEMBER_LEFT;
     return members <= SMALL_CLUSTER;
 }

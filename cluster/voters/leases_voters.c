@@ -16,10 +16,7 @@ static bool is_named_by_address(const struct cluster *c)
 
 const struct record *leases_at_seed(const struct cluster *c, unsigned seed)
 {
-    const struct record *r;
-    uint32_t cursor = 0;
-
-    while ((r = membership_next(c->members, &cursor)) != NULL)
+    FOR_EACH_MEMBER (r, c->members)
         if (r->state <= MEMBER_SUSPECT && address_equals(&r->address, &c->options.voters[seed]))
             return r;
     return NULL;

@@ -163,12 +163,10 @@ static void count_bad_disks(const struct cluster *c, struct cluster_voters *out)
 {
     struct voters_record voters = leases_record(c);
     bool votes = voters_find(&voters, &c->self) < voters.count;
-    const struct record *r;
-    uint32_t cursor = 0;
 
     out->disks_bad = c->leases->disk != CLUSTER_DISK_WORKS;
     out->disks_failing = c->leases->disk == CLUSTER_DISK_FAILS;
-    while ((r = membership_next(c->members, &cursor)) != NULL) {
+    FOR_EACH_MEMBER (r, c->members) {
         const struct voter_note *note = r->state <= MEMBER_SUSPECT ? notes_of(c, r) : NULL;
 
         if (note == NULL || !(note->flags & NODE_DISK_IS_BAD) || node_id_equals(&r->id, &c->self) ||
