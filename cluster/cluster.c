@@ -16,7 +16,7 @@ enum {
     RETRY_US = 100 * MILLISECOND, /* after a lack of memory */
     SOON_US = 100 * MILLISECOND   /* for changes that can wait, because another change often follows */
 };
-#define EPOCH_MOST INT64_MAX
+#define EPOCH_MAX INT64_MAX
 
 struct cluster_options cluster_lan(void)
 {
@@ -247,7 +247,7 @@ static uint64_t highest_epoch(const struct cluster *c)
 {
     uint64_t heard = membership_epoch_heard(c->members);
 
-    return heard > c->epoch && heard < EPOCH_MOST ? heard : c->epoch;
+    return heard > c->epoch && heard < EPOCH_MAX ? heard : c->epoch;
 }
 
 /* Takes the granules that belong to this node now, and returns the next view. If clients would see no
@@ -331,7 +331,7 @@ bool cluster_settled(struct cluster *c)
 /* ---- events --------------------------------------------------------------- */
 
 /* Returns true if most of the known members live. Members that left as planned do not count. */
-static bool sees_most(const struct cluster *c)
+static bool sees_majority(const struct cluster *c)
 {
     uint32_t known = 0;
 
@@ -343,7 +343,7 @@ static bool sees_most(const struct cluster *c)
 /* Waits until nothing changes any more, because after a partition the nodes find each other one by one. */
 static void look_around(struct cluster *c, int64_t now)
 {
-    if (c->cut_off && cluster_is_calm(c, now) && sees_most(c))
+    if (c->cut_off && cluster_is_calm(c, now) && sees_majority(c))
         c->cut_off = false;
 }
 
@@ -386,7 +386,7 @@ static void on_member(void *owner, enum member_event event, const struct record 
     }
     if (event != MEMBER_UPDATED)
         c->members_us = cluster_now(c);
-    c->cut_off = c->cut_off || !sees_most(c);
+    c->cut_off = c->cut_off || !sees_majority(c);
     cluster_changed(c, CLUSTER_MEMBERS, &record->id);
 }
 
@@ -555,7 +555,7 @@ static uint64_t member_random_number(void *ctx)
 static bool options_make_sense(const struct cluster_options *o)
 {
     return placement_rules_valid(o->rules) && o->settle_us >= 0 && o->alone_us >= 0 &&
-           o->claim_max_wait_us > 0 && o->epoch < EPOCH_MOST / 2 && o->voter_count <= VOTER_SET_MAX &&
+           o->claim_max_wait_us > 0 && o->epoch < EPOCH_MAX / 2 && o->voter_count <= VOTER_SET_MAX &&
            o->voter_count % 2 == (o->voter_count > 0) && o->lease_us >= MILLISECOND;
 }
 

@@ -61,7 +61,7 @@ struct cluster {
     bool learned;
     /* At least half of the nodes that this node knows are dead for it, or were until recently. */
     bool cut_off;
-    unsigned vain; /* how many nodes were asked for the table, but had not got it themselves */
+    unsigned empty_answers; /* how many nodes were asked for the table, but had not got it themselves */
     int64_t ask_us;
     /* claims.c */
     bool to_tell;
@@ -175,7 +175,7 @@ bool leases_rule(const struct cluster *);
  * claims no granules from other nodes. */
 bool leases_reach_most(const struct cluster *);
 /* Returns true if no majority has answered for a while. */
-bool leases_lost_most(const struct cluster *);
+bool leases_lost_quorum(const struct cluster *);
 /* Returns true if this node may serve the granule, provided that it is the holder. */
 bool leases_allow(const struct cluster *, unsigned granule);
 /* Like leases_allow() while leases rule, but reads the clock. After a pause, messages come before timers. */
@@ -200,7 +200,7 @@ bool failover_will_claim(const struct cluster *, unsigned granule);
  * or were deleted, and go on if the voters confirm the same items. */
 bool failover_keep_source(const struct cluster *, unsigned granule);
 /* Returns true if this node still has to move items of the granule out of a replica. */
-bool failover_bring(const struct cluster *, unsigned granule);
+bool failover_is_promoting(const struct cluster *, unsigned granule);
 /* Advances the pull, the give and the promotion if the other node has died or returned, or time is up. */
 void failover_follow(struct cluster *, unsigned granule);
 /* Returns true if this node has a replica with which it can claim the granule. */
@@ -217,7 +217,7 @@ void leases_yield(struct cluster *, unsigned granule, const struct holder *to);
  * it stops asking. */
 void leases_given(struct cluster *, unsigned granule);
 /* Returns true if neither this node `moves` granules nor another one that needs its vote for this. */
-bool notes_all_rest(struct cluster *, bool moves);
+bool adverts_all_rest(struct cluster *, bool moves);
 /* Returns false if the packet is not a valid message from or to a voter. */
 bool leases_message(struct cluster *, const struct message_sender *, struct slice packet);
 /* Called after each new view. */

@@ -17,7 +17,7 @@ enum { LOST_LEASES = 5 };
 
 bool leases_rule(const struct cluster *c)
 {
-    return leases_kept(c) && c->leases->bound;
+    return leases_are_used(c) && c->leases->bound;
 }
 
 struct leases_others leases_others(const struct cluster *c)
@@ -38,12 +38,12 @@ struct leases_others leases_others(const struct cluster *c)
 
 bool cluster_hears_voters(const struct cluster *c)
 {
-    return leases_kept(c) && voters_are_enough(&c->leases->terms.sets, leases_answering(c));
+    return leases_are_used(c) && voters_are_enough(&c->leases->terms.sets, leases_answering(c));
 }
 
 bool cluster_heard_voters_since(const struct cluster *c, int64_t at_us)
 {
-    return leases_kept(c) && leases_most_have_answered(c, at_us);
+    return leases_are_used(c) && leases_quorum_answered(c, at_us);
 }
 
 bool cluster_has_quorum(const struct cluster *c)
@@ -86,10 +86,10 @@ void leases_bind(struct cluster *c)
     struct leases_others others;
     bool without;
 
-    if (!leases_kept(c))
+    if (!leases_are_used(c))
         return;
     others = leases_others(c);
-    l->had_most = l->had_most || cluster_hears_voters(c);
+    l->has_heard_quorum = l->has_heard_quorum || cluster_hears_voters(c);
     l->alone = l->alone && membership_live(c->members) == 1;
     without = others.without > 0 || l->unclear || l->alone;
     /* If this node has just started, it may not know the node because of which the others serve without
@@ -109,7 +109,7 @@ void leases_bind(struct cluster *c)
 
 uint32_t leases_vitals(const struct cluster *c)
 {
-    if (!leases_kept(c) || c->leases->unclear)
+    if (!leases_are_used(c) || c->leases->unclear)
         return 0;
     return ((uint32_t)c->leases->list & ~(uint32_t)VITALS_BOUND) | 1 |
            (c->leases->bound || c->leases->first ? VITALS_BOUND : 0);
@@ -123,14 +123,14 @@ void leases_unclear(struct cluster *c)
 
 bool cluster_voters_unclear(struct cluster *c)
 {
-    if (!leases_kept(c) || c->leases->record.number > 0)
+    if (!leases_are_used(c) || c->leases->record.number > 0)
         return false;
     if (!c->leases->unclear)
         leases_unclear(c);
     return true;
 }
 
-bool leases_lost_most(const struct cluster *c)
+bool leases_lost_quorum(const struct cluster *c)
 {
     uint32_t voters = 0;
 

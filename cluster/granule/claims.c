@@ -184,9 +184,9 @@ static bool may_yield(const struct cluster *c, unsigned g, uint16_t to)
 {
     const struct held *held = holders_at(c->table, g);
 
-    return c->state.view->owner[g] == to && c->granules[g].pull == PULL_NONE && !failover_bring(c, g) &&
-           !fence_is_deferred(c) && held->version < HOLDERS_VERSION_MAX && leases_may_yield(c, g) &&
-           leases_agree(c, &c->state.view->members[to].id);
+    return c->state.view->owner[g] == to && c->granules[g].pull == PULL_NONE &&
+           !failover_is_promoting(c, g) && !fence_is_deferred(c) && held->version < HOLDERS_VERSION_MAX &&
+           leases_may_yield(c, g) && leases_agree(c, &c->state.view->members[to].id);
 }
 
 /* Selects the granules of a claim that can be given away. When the function returns, no thread of this node
@@ -333,7 +333,7 @@ void claims_message(struct cluster *c, const struct message_sender *from, const 
 static uint16_t source_of(const struct cluster *c, const struct view *view, unsigned g)
 {
     if (c->granules[g].pull == PULL_NONE)
-        return failover_bring(c, g) ? view_find(view, &c->self) : NOBODY;
+        return failover_is_promoting(c, g) ? view_find(view, &c->self) : NOBODY;
     return cluster_life(c, &c->granules[g].source) == HOLDER_LIVES
                ? view_find(view, &c->granules[g].source.id)
                : SOURCE_AWAITED;
@@ -377,7 +377,7 @@ bool claims_are_open(const struct cluster *c)
 
 bool cluster_is_moving(struct cluster *c)
 {
-    return !cluster_settled(c) || !notes_all_rest(c, claims_are_open(c));
+    return !cluster_settled(c) || !adverts_all_rest(c, claims_are_open(c));
 }
 
 /* ---- sending -------------------------------------------------------------- */
@@ -408,8 +408,8 @@ static void send_lists(struct cluster *c, enum holder_message_type type)
     }
 }
 
-/* Sends the new entries to the nodes that are concerned, and the present entries to nodes that claimed a
- * granule in vain. */
+/* Sends the new entries to the nodes that are concerned, and the present entries to nodes whose claims
+ * were refused. */
 static void send_tellings(struct cluster *c)
 {
     for (unsigned g = 0; g < granules_of(c); g++) {
@@ -525,7 +525,7 @@ static void drain_decide(struct cluster *c)
     /* Without a majority of the voters, this node serves nothing, and no other node can take its granules.
      * So waiting is useless. But a donor may just have been frozen, and its recipients still wait for it. */
     if (!c->learned || membership_live(c->members) == 1 ||
-        (leases_lost_most(c) && !(standbys_exist(c) && cluster_pulled_from(c) > 0)) ||
+        (leases_lost_quorum(c) && !(standbys_exist(c) && cluster_pulled_from(c) > 0)) ||
         (!holds_something(c) && !claims_are_open(c) && !leases_need_us(c) &&
          (c->hooks.may_leave == NULL || c->hooks.may_leave(c->hooks.owner))))
         cluster_leave(c);

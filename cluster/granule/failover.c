@@ -56,7 +56,7 @@ static void set_promotion(struct cluster *c, unsigned g, const struct holder *de
         c->hooks.takes_over(c->hooks.owner, g, &failover->predecessor, PROMOTION_NONE);
     failover->promotion = promotion;
     failover->predecessor = *dead;
-    failover->items = c->granules[g].lease.items;
+    failover->items_id = c->granules[g].lease.items_id;
     if (promotion != PROMOTION_NONE)
         c->hooks.takes_over(c->hooks.owner, g, dead, promotion);
 }
@@ -68,7 +68,7 @@ static void set_promotion(struct cluster *c, unsigned g, const struct holder *de
 static bool has_saved(const struct cluster *c, const struct holder *holder)
 {
     return c->draining && membership_find(c->members, &holder->id, NULL)->state == MEMBER_LEFT &&
-           !notes_others_stay(c);
+           !adverts_others_stay(c);
 }
 
 static bool has_manifest_entry(const struct cluster *c, unsigned g, const struct holder *process,
@@ -205,7 +205,7 @@ static bool may_succeed_later(struct cluster *c, unsigned g)
     bool is_held = false;
 
     for (unsigned v = 0; v < c->leases->terms.voters; v++)
-        is_held |= lease->words[v].said == SAID_HELD;
+        is_held |= lease->answers[v].said == SAID_HELD;
     return is_held && !serving_lease_is_hopeless(&c->leases->terms, lease) && awaits_holder(c, g);
 }
 
@@ -242,7 +242,7 @@ void failover_won(struct cluster *c, unsigned g)
     if (was_donor && failover->claim.manifest_entry.lacks_flush)
         loss_expect(c, g);
     else if (was_donor) /* the items that the dead node has not pulled are valid again */
-        c->granules[g].lease.items = c->granules[g].yielded.items;
+        c->granules[g].lease.items_id = c->granules[g].yielded.items_id;
     loss_give_up_on(c, g, &source);
     if (cluster_is_self(c, &source) || cluster_life(c, &source) != HOLDER_LIVES)
         source = no_holder;
@@ -258,7 +258,7 @@ void failover_won(struct cluster *c, unsigned g)
                   failover->claim.has_replica ? PROMOTION_SERVED : PROMOTION_NONE);
 }
 
-bool failover_bring(const struct cluster *c, unsigned g)
+bool failover_is_promoting(const struct cluster *c, unsigned g)
 {
     return standbys_exist(c) && (c->granules[g].failover.promotion == PROMOTION_SERVED ||
                                  c->granules[g].failover.promotion == PROMOTION_PULLED);
@@ -266,12 +266,13 @@ bool failover_bring(const struct cluster *c, unsigned g)
 
 bool failover_keep_source(const struct cluster *c, unsigned g)
 {
-    return standbys_exist(c) && c->source[g] != NOBODY && c->granules[g].lease.items == c->leases->items[g];
+    return standbys_exist(c) && c->source[g] != NOBODY &&
+           c->granules[g].lease.items_id == c->leases->items_id[g];
 }
 
 void cluster_brought(struct cluster *c, uint16_t granule)
 {
-    if (!failover_bring(c, granule))
+    if (!failover_is_promoting(c, granule))
         return;
     set_promotion(c, granule, &no_holder, PROMOTION_NONE);
     cluster_publish_soon(c);
@@ -327,7 +328,7 @@ static void follow_promotion(struct cluster *c, unsigned g)
 
     if (granule->failover.promotion == PROMOTION_OFFERED
             ? granule->give == GIVE_NONE
-            : failover_bring(c, g) && granule->failover.items != granule->lease.items)
+            : failover_is_promoting(c, g) && granule->failover.items_id != granule->lease.items_id)
         set_promotion(c, g, &no_holder, PROMOTION_NONE);
 }
 

@@ -10,14 +10,14 @@ struct yielded {
     struct holder to;
     uint64_t process;
     struct data_epoch data_epoch;
-    uint32_t items;    /* of the serving lease that has ended */
+    uint32_t items_id; /* of the serving lease that has ended */
     bool is_announced; /* all in-sync standbys know of the transfer */
 };
 
 /* The last time that this node had to do without items of a granule; see leases_loss.c. */
 struct granule_loss {
-    uint32_t items;  /* of the serving lease that lacks them */
-    bool is_pending; /* this node has not served since */
+    uint32_t items_id; /* of the serving lease that lacks them */
+    bool is_pending;   /* this node has not served since */
     bool had_holder, is_counted;
 };
 
@@ -50,7 +50,7 @@ struct failover {
     uint32_t offered_fence_count;
     enum promotion promotion;
     struct holder predecessor; /* the dead node whose replica `promotion` refers to */
-    uint32_t items;            /* of the serving lease to which the promotion belongs */
+    uint32_t items_id;         /* of the serving lease to which the promotion belongs */
     /* These are independent of the states, and can run at the same time. 0: not so. */
     int64_t replica_found_us; /* since when this node could claim the granule with a replica */
     int64_t holder_died_us;   /* since when the holder is dead */

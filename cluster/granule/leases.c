@@ -73,7 +73,7 @@ bool leases_new(struct cluster *c)
     l->terms.span_us = serving_lease_span(o->lease_us);
     l->has_standbys = c->hooks.manifest_entry != NULL;
     return (l->until_us = calloc(granules, sizeof *l->until_us)) != NULL &&
-           (l->items = calloc(granules, sizeof *l->items)) != NULL;
+           (l->items_id = calloc(granules, sizeof *l->items_id)) != NULL;
 }
 
 void leases_free(struct cluster *c)
@@ -85,7 +85,7 @@ void leases_free(struct cluster *c)
     free(l->entries);
     free(l->sync.deferred);
     free(l->until_us);
-    free(l->items);
+    free(l->items_id);
     free(l->kept);
     free(l);
     c->leases = NULL;
@@ -107,7 +107,7 @@ void leases_start(struct cluster *c)
     leases_recall_voter(c);
     l->voted_us = l->started_us = l->whole_us = now;
     leases_remember(c); /* this shows whether the state file can be written */
-    if (leases_kept(c))
+    if (leases_are_used(c))
         l->round_us = now;
 }
 
@@ -123,7 +123,7 @@ void leases_soon(struct cluster *c)
 
 void leases_now(struct cluster *c)
 {
-    if (leases_kept(c))
+    if (leases_are_used(c))
         c->leases->round_us = cluster_now(c);
     cluster_arm(c);
 }
@@ -201,17 +201,17 @@ const uint32_t *leases_items(struct cluster *c)
     if (!leases_rule(c))
         return NULL;
     for (unsigned g = 0; g < granules_of(c); g++)
-        c->leases->items[g] = c->granules[g].lease.items;
-    return c->leases->items;
+        c->leases->items_id[g] = c->granules[g].lease.items_id;
+    return c->leases->items_id;
 }
 
 /* Returns true if the node has said that it stays, after this one began to stop. A node that has said
  * nothing at all is not waited for. */
 static bool stays(const struct cluster *c, const struct record *r)
 {
-    const struct voter_note *note = notes_of(c, r);
+    const struct voter_advert *advert = adverts_of(c, r);
 
-    return note == NULL || (note->at_us > c->drained_us && !(note->flags & NODE_STOPS));
+    return advert == NULL || (advert->at_us > c->drained_us && !(advert->flags & NODE_STOPS));
 }
 
 /* If the voters that stay cannot be a majority, this node is needed only until all granules have arrived. */
@@ -233,7 +233,7 @@ bool leases_need_us(struct cluster *c)
     }
     if (leading_hands_over(c) || (voters_are_enough(sets, others) && !voters_are_enough(sets, settled)))
         return true;
-    return !voters_are_enough(sets, staying) && !notes_all_rest(c, false);
+    return !voters_are_enough(sets, staying) && !adverts_all_rest(c, false);
 }
 
 /* Before this, all threads must know that this node does not serve the granule any more, so that they drop
@@ -272,7 +272,7 @@ bool leases_may_yield(const struct cluster *c, unsigned g)
 {
     const struct leases *l = c->leases;
 
-    if (!leases_kept(c))
+    if (!leases_are_used(c))
         return true;
     if (!l->bound)
         return !l->first;
@@ -409,7 +409,7 @@ static void round_of_questions(struct cluster *c, int64_t now)
 
 void leases_decide(struct cluster *c, int64_t now)
 {
-    if (!leases_kept(c))
+    if (!leases_are_used(c))
         return;
     if (now >= leading_next_us(c))
         leading_decide(c, now);
@@ -428,7 +428,7 @@ void leases_decide(struct cluster *c, int64_t now)
 
 void leases_seen(struct cluster *c)
 {
-    if (leases_kept(c))
+    if (leases_are_used(c))
         leases_soon(c);
 }
 
@@ -436,7 +436,7 @@ int64_t leases_next_us(const struct cluster *c)
 {
     int64_t at;
 
-    if (!leases_kept(c) || !c->started)
+    if (!leases_are_used(c) || !c->started)
         return NEVER_US;
     at = c->leases->round_us < c->leases->end_us ? c->leases->round_us : c->leases->end_us;
     return at < leading_next_us(c) ? at : leading_next_us(c);
@@ -451,7 +451,8 @@ static bool shows_unclear_seeds(const struct cluster *c, const struct message_se
 {
     const struct record *r = membership_find(c->members, &from->id, NULL);
 
-    return !c->leases->had_most && c->leases->record.number == 0 && r != NULL && r->state == MEMBER_ALIVE;
+    return !c->leases->has_heard_quorum && c->leases->record.number == 0 && r != NULL &&
+           r->state == MEMBER_ALIVE;
 }
 
 bool leases_message(struct cluster *c, const struct message_sender *from, struct slice packet)
@@ -479,7 +480,7 @@ bool leases_message(struct cluster *c, const struct message_sender *from, struct
         if (leases_answer(c, &from->address, &m, &w, room))
             c->out.send_datagram(c->out.ctx, &from->address, grant_written(&w));
         if (m.list != c->leases->list)
-            notes_tell_record(c, &from->address);
+            adverts_tell_record(c, &from->address);
         return true;
     case GRANT_FETCH: leases_tell_data_epochs(c, from, &m); return true;
     case GRANT_OFFER: failover_message(c, from, &m); return true;
@@ -487,7 +488,7 @@ bool leases_message(struct cluster *c, const struct message_sender *from, struct
     case GRANT_ANSWERS:
     case GRANT_OTHERS:
         /* An earlier process at this address may have asked voters that this one does not know. */
-        if (!leases_kept(c) || m.asker != c->leases->terms.self)
+        if (!leases_are_used(c) || m.asker != c->leases->terms.self)
             break;
         if (leases_voter_of(c, from) < c->leases->record.count)
             leases_hear(c, leases_voter_of(c, from), &m);
@@ -495,11 +496,11 @@ bool leases_message(struct cluster *c, const struct message_sender *from, struct
             leases_unclear(c);
         break;
     case GRANT_GIVEN:
-        if (leases_kept(c) && m.asker == c->leases->terms.self)
+        if (leases_are_used(c) && m.asker == c->leases->terms.self)
             leases_take_data_epochs(c, from, &m);
         break;
     }
-    if (leases_kept(c))
+    if (leases_are_used(c))
         leases_look(c);
     return true;
 }
@@ -511,6 +512,6 @@ void leases_check(const struct cluster *c)
     if (c->started)
         voter_check(&c->leases->voter);
     vouches_check(c);
-    for (unsigned g = 0; leases_kept(c) && g < granules_of(c); g++)
+    for (unsigned g = 0; leases_are_used(c) && g < granules_of(c); g++)
         serving_lease_check(&c->leases->terms, &c->granules[g].lease);
 }

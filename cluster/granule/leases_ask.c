@@ -20,7 +20,7 @@ uint32_t leases_answering(const struct cluster *c)
     return voters;
 }
 
-bool leases_most_have_answered(const struct cluster *c, int64_t asked_us)
+bool leases_quorum_answered(const struct cluster *c, int64_t asked_us)
 {
     uint32_t voters = 0;
 
@@ -36,7 +36,7 @@ bool leases_most_have_answered(const struct cluster *c, int64_t asked_us)
  * When the majority is back, the holders ask first, then the standbys, and then all others. */
 enum turn { TURN_NOBODY, TURN_HOLDERS, TURN_STANDBYS, TURN_ALL };
 
-static bool most_answer_for(const struct cluster *c, int64_t span_us)
+static bool quorum_answers_for(const struct cluster *c, int64_t span_us)
 {
     uint32_t voters = leases_answering(c);
 
@@ -49,14 +49,14 @@ static enum turn whose_turn(const struct cluster *c)
 {
     int64_t quarter = c->options.lease_us / 4;
 
-    if (!leases_rule(c) || !c->leases->had_most)
+    if (!leases_rule(c) || !c->leases->has_heard_quorum)
         return TURN_ALL;
-    if (!leases_most_have_answered(c, cluster_now(c) - 3 * quarter) ||
-        !leases_most_have_answered(c, c->leases->raise_us))
+    if (!leases_quorum_answered(c, cluster_now(c) - 3 * quarter) ||
+        !leases_quorum_answered(c, c->leases->raise_us))
         return TURN_NOBODY;
-    return !most_answer_for(c, quarter)       ? TURN_HOLDERS
-           : !most_answer_for(c, 2 * quarter) ? TURN_STANDBYS
-                                              : TURN_ALL;
+    return !quorum_answers_for(c, quarter)       ? TURN_HOLDERS
+           : !quorum_answers_for(c, 2 * quarter) ? TURN_STANDBYS
+                                                 : TURN_ALL;
 }
 
 static bool has_turn(const struct cluster *c, unsigned g, enum turn turn)
@@ -100,14 +100,14 @@ void leases_hear(struct cluster *c, unsigned voter, const struct grant_message *
 
         c->counters.seats_other_list++;
         l->other_us[voter] = now;
-        notes_tell_record(c, &at);
+        adverts_tell_record(c, &at);
         return;
     }
     if (!voter_answers(&l->heard[voter], now, c->options.lease_us))
         leases_soon(c); /* this node has not asked the voter for any granule yet */
-    raise_waits = l->raise_us != 0 && !leases_most_have_answered(c, l->raise_us);
+    raise_waits = l->raise_us != 0 && !leases_quorum_answered(c, l->raise_us);
     voter_heard(&l->heard[voter], r != NULL ? r->incarnation >> 16 : 0, m->asked_us, c->options.lease_us);
-    if (raise_waits && leases_most_have_answered(c, l->raise_us))
+    if (raise_waits && leases_quorum_answered(c, l->raise_us))
         leases_now(c);
     l->knows_vouches = false;
     if (m->type == GRANT_RENEWED && m->marks == 0 && marks_of(c, voter) != 0) {
@@ -122,7 +122,7 @@ void leases_hear(struct cluster *c, unsigned voter, const struct grant_message *
         struct grant_item item = grant_message_item(m, i);
         struct grant_reply a = {item.flags & GRANT_FLAG_GRANTED,
                                 item.flags & GRANT_FLAG_VOUCHES,
-                                item.flags & GRANT_FLAG_ANEW,
+                                item.flags & GRANT_FLAG_REVOUCHES,
                                 item.data_epoch,
                                 item.mark,
                                 false};

@@ -19,7 +19,7 @@ static bool has_failed(const struct cluster *c, const struct holder *process)
 
 void loss_expect(struct cluster *c, unsigned g)
 {
-    c->granules[g].loss = (struct granule_loss){.items = c->granules[g].lease.items,
+    c->granules[g].loss = (struct granule_loss){.items_id = c->granules[g].lease.items_id,
                                                 .is_pending = true,
                                                 .had_holder = holders_at(c->table, g)->version > 0};
 }
@@ -41,7 +41,7 @@ void loss_confirm(struct cluster *c, unsigned g)
     if (!loss->is_pending || !lease_runs(&c->granules[g].lease))
         return;
     loss->is_pending = false;
-    loss->is_counted = loss->items == c->granules[g].lease.items && is_reported(c, g, loss->had_holder);
+    loss->is_counted = loss->items_id == c->granules[g].lease.items_id && is_reported(c, g, loss->had_holder);
     loss_announce(c, g);
 }
 
@@ -52,7 +52,7 @@ void loss_announce(struct cluster *c, unsigned g)
     struct holder self = cluster_self(c);
 
     if (!leases_rule(c) || !c->granules[g].loss.is_counted ||
-        c->granules[g].loss.items != c->granules[g].lease.items || !holder_equals(&held.holder, &self))
+        c->granules[g].loss.items_id != c->granules[g].lease.items_id || !holder_equals(&held.holder, &self))
         return;
     held.version = holders_after_loss(held.version);
     if (!holders_merge(c->table, g, &held))

@@ -23,12 +23,13 @@ enum { HOLD_LEASES = 15 };
 /* ---- the stop --------------------------------------------------------------- */
 
 /* Returns true if all items of the granule that the store has are valid. If they are not, the threads drop
- * them as soon as a view says that this node serves the granule. `items` is the number in the last view. */
+ * them as soon as a view says that this node serves the granule. `items_id` is the number in the last view.
+ */
 static bool has_valid_items(const struct cluster *c, unsigned g)
 {
     const struct serving_lease *lease = &c->granules[g].lease;
 
-    return lease_has_items(lease) && !lease_is_takeover(lease) && lease->items == c->leases->items[g] &&
+    return lease_has_items(lease) && !lease_is_takeover(lease) && lease->items_id == c->leases->items_id[g] &&
            (!lease_runs(lease) || c->state.view->holder[g] == c->state.self);
 }
 
@@ -45,7 +46,7 @@ void leases_leave(struct cluster *c)
     /* Without a majority, this node leaves at once. So it may not have heard yet that the others stop, too.
      */
     l->will_save = c->hooks.saves != NULL && c->hooks.saves(c->hooks.owner) &&
-                   (!notes_others_stay(c) || !leases_reach_most(c));
+                   (!adverts_others_stay(c) || !leases_reach_most(c));
     for (unsigned g = 0; l->will_save && g < granules_of(c); g++)
         if (!has_valid_items(c, g))
             serving_lease_drop(&c->granules[g].lease);
@@ -113,7 +114,7 @@ void cluster_recall(struct cluster *c, struct cluster_kept *kept, uint32_t *item
 
         if (data_epoch->number > 0 &&
             serving_lease_receive(&c->granules[g].lease, LEASE_ASKS_WITH_FILE, data_epoch))
-            items[g] = l->items[g] = c->granules[g].lease.items;
+            items[g] = l->items_id[g] = c->granules[g].lease.items_id;
     }
 }
 
@@ -179,6 +180,6 @@ bool leases_wait_for_items(struct cluster *c)
 
 bool leases_saved(const struct cluster *c, unsigned g)
 {
-    return leases_kept(c) && c->granules[g].lease.state == LEASE_ASKS_WITH_FILE &&
+    return leases_are_used(c) && c->granules[g].lease.state == LEASE_ASKS_WITH_FILE &&
            cluster_life(c, &holders_at(c->table, g)->holder) != HOLDER_LIVES;
 }

@@ -8,17 +8,17 @@
 
 void leases_yield(struct cluster *c, unsigned g, const struct holder *to)
 {
-    if (!leases_kept(c))
+    if (!leases_are_used(c))
         return;
-    c->granules[g].yielded =
-        (struct yielded){.to = *to, .items = c->granules[g].lease.items, .is_announced = !standbys_exist(c)};
+    c->granules[g].yielded = (struct yielded){
+        .to = *to, .items_id = c->granules[g].lease.items_id, .is_announced = !standbys_exist(c)};
     c->granules[g].yielded.data_epoch = serving_lease_give(&c->granules[g].lease);
     c->granules[g].is_served = false;
 }
 
 void leases_given(struct cluster *c, unsigned g)
 {
-    if (!leases_kept(c) || lease_runs(&c->granules[g].lease))
+    if (!leases_are_used(c) || lease_runs(&c->granules[g].lease))
         return;
     /* The wait for the data epoch begins now, even if this node has wanted the granule before. */
     c->granules[g].lease.since_us = 0;
@@ -78,7 +78,7 @@ void leases_tell_data_epochs(struct cluster *c, const struct message_sender *fro
     uint8_t room[DATAGRAM_MAX];
     struct grant_writer w;
 
-    if (!leases_kept(c) || !cluster_settled(c))
+    if (!leases_are_used(c) || !cluster_settled(c))
         return;
     grant_write(&w, room, sizeof room, granules_of(c), &reply);
     for (unsigned i = 0; i < m->count; i++) {

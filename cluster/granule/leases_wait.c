@@ -38,11 +38,11 @@ static void note_outage(struct cluster *c, int64_t now)
 {
     struct quorum_outage *outage = &c->leases->outage;
 
-    outage->had_quorum |= leases_most_have_answered(c, c->leases->terms.adopted_us + 1);
+    outage->had_quorum |= leases_quorum_answered(c, c->leases->terms.adopted_us + 1);
     if (outage->had_quorum && !leases_reach_most(c))
         outage->until_us = now;
     else if (outage_is_recent(c) && now >= roll_call_us(c))
-        notes_ask_unheard(c, roll_call_us(c));
+        adverts_ask_unheard(c, roll_call_us(c));
 }
 
 /* The limit counts from the last change of the members, because a voter may return after any time. */
@@ -51,7 +51,7 @@ void wait_note_quorum(struct cluster *c, int64_t now)
     struct leases *l = c->leases;
 
     note_outage(c, now);
-    l->has_quorum = leases_most_have_answered(c, now - c->options.lease_us / 4 * 3);
+    l->has_quorum = leases_quorum_answered(c, now - c->options.lease_us / 4 * 3);
     if (!l->has_quorum && now - c->members_us < max_wait_us(c) && now > l->voter.no_quorum_us)
         l->voter.no_quorum_us = now;
 }
@@ -112,7 +112,7 @@ bool wait_for_voters(struct cluster *c, unsigned g, int64_t now)
         return true;
     if (!is_undecided(c, g, now))
         return false;
-    if (lease->undecided_us == 0 || (l->had_most && !l->has_quorum))
+    if (lease->undecided_us == 0 || (l->has_heard_quorum && !l->has_quorum))
         lease->undecided_us = now;
     if (!granule_waits(&c->granules[g], WAIT_VOTERS, lease->undecided_us + max_wait_us(c), now))
         return false;
@@ -153,7 +153,7 @@ bool wait_for_late_node(const struct cluster *c, const struct node_id *id)
 {
     const struct record *r = outage_is_recent(c) ? membership_find(c->members, id, NULL) : NULL;
 
-    return r != NULL && r->state == MEMBER_DEAD && !notes_heard_since(c, r, roll_call_us(c)) &&
+    return r != NULL && r->state == MEMBER_DEAD && !adverts_heard_since(c, r, roll_call_us(c)) &&
            !membership_port_was_closed(c->members, id);
 }
 

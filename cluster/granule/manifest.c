@@ -27,12 +27,12 @@ static void fill_manifest_entry(const struct cluster *c, unsigned g, struct mani
                                                        : TRANSFER_NONE;
     if (lease_has_items(lease) && !lease_is_takeover(lease)) {
         entry->data_epoch = lease->data_epoch;
-        entry->items = lease->items;
+        entry->items = lease->items_id;
         if (c->granules[g].pull != PULL_FROM_STANDBY)
             entry->source = c->granules[g].source;
     } else if (is_donor(c, g)) {
         entry->data_epoch = data_epoch_before_transfer(&c->granules[g].yielded.data_epoch);
-        entry->items = c->granules[g].yielded.items;
+        entry->items = c->granules[g].yielded.items_id;
         entry->recipient = c->granules[g].recipient;
     }
 }
@@ -115,7 +115,7 @@ static bool may_raise_epochs(const struct cluster *c)
     }
     while (g < granules_of(c) && !lease_runs(&c->granules[g].lease))
         g++;
-    return g == granules_of(c) || (leases_most_have_answered(c, l->raise_us) &&
+    return g == granules_of(c) || (leases_quorum_answered(c, l->raise_us) &&
                                    (!c->draining || voters_are_enough(&l->terms.sets, alive)));
 }
 
@@ -156,7 +156,7 @@ void failover_raise_epochs(struct cluster *c)
 
 void cluster_raise_epochs(struct cluster *c)
 {
-    if (!leases_kept(c))
+    if (!leases_are_used(c))
         return;
     c->has_changes = true;
     c->leases->must_raise_epochs = true;
@@ -169,7 +169,7 @@ void cluster_transfer_to_self(struct cluster *c)
 {
     struct leases *l = c->leases;
 
-    if (!leases_kept(c))
+    if (!leases_are_used(c))
         return;
     CHECK(!l->must_raise_epochs && l->expiry_us == 0);
     l->expiry_us = cluster_now(c);
@@ -213,9 +213,9 @@ bool manifest_must_outbid(struct cluster *c, unsigned g, int64_t now)
 
 bool cluster_has_raised_epochs(const struct cluster *c)
 {
-    if (leases_kept(c) && c->leases->must_raise_epochs)
+    if (leases_are_used(c) && c->leases->must_raise_epochs)
         return false;
-    for (unsigned g = 0; leases_kept(c) && g < granules_of(c); g++) {
+    for (unsigned g = 0; leases_are_used(c) && g < granules_of(c); g++) {
         if (lease_runs(&c->granules[g].lease) && !leases_vouched(c, g))
             return false;
     }

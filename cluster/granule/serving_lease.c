@@ -26,12 +26,12 @@ void serving_lease_enter(struct serving_lease *lease, enum lease_state next)
 
 /* ---- counting --------------------------------------------------------- */
 
-static int64_t until(const struct serving_lease_terms *terms, const struct serving_lease_word *word)
+static int64_t until(const struct serving_lease_terms *terms, const struct lease_answer *answer)
 {
-    return word->said == SAID_YES ? word->asked_us + terms->span_us : 0;
+    return answer->said == SAID_YES ? answer->asked_us + terms->span_us : 0;
 }
 
-enum sign { GRANTS, VOUCHES, VOUCHES_ANEW };
+enum sign { GRANTS, VOUCHES, REVOUCHES };
 
 /* Returns the voters whose grant is still valid, or those of them that also vouch. */
 static uint32_t voters_who(const struct serving_lease_terms *terms, const struct serving_lease *lease,
@@ -40,10 +40,10 @@ static uint32_t voters_who(const struct serving_lease_terms *terms, const struct
     uint32_t voters = 0;
 
     for (unsigned v = 0; v < terms->voters; v++) {
-        const struct serving_lease_word *word = &lease->words[v];
-        bool yes = sign == GRANTS || (sign == VOUCHES ? word->vouches : word->anew);
+        const struct lease_answer *answer = &lease->answers[v];
+        bool yes = sign == GRANTS || (sign == VOUCHES ? answer->vouches : answer->revouches);
 
-        voters |= (uint32_t)(yes && now < until(terms, word)) << v;
+        voters |= (uint32_t)(yes && now < until(terms, answer)) << v;
     }
     return voters;
 }
@@ -57,7 +57,7 @@ static bool is_granted(const struct serving_lease_terms *terms, const struct ser
 /* While the record is joint, only the old voters know which items are current. */
 static bool may_vouch(const struct serving_lease_terms *terms, uint32_t voters)
 {
-    return voters_are_most(terms->sets.old != 0 ? terms->sets.old : terms->sets.now, voters);
+    return voters_are_majority(terms->sets.old != 0 ? terms->sets.old : terms->sets.now, voters);
 }
 
 /* Returns true if this node may serve the granule with the items that it has kept. */
@@ -80,7 +80,7 @@ bool serving_lease_is_vouched(const struct serving_lease_terms *terms, const str
 {
     return may_vouch(terms, voters_who(terms, lease, VOUCHES, now)) &&
            (terms->sets.old == 0 ||
-            voters_are_most(terms->sets.now, voters_who(terms, lease, VOUCHES_ANEW, now)));
+            voters_are_majority(terms->sets.now, voters_who(terms, lease, REVOUCHES, now)));
 }
 
 int64_t serving_lease_until(const struct serving_lease_terms *terms, const struct serving_lease *lease)
@@ -88,7 +88,7 @@ int64_t serving_lease_until(const struct serving_lease_terms *terms, const struc
     int64_t latest = lease_runs(lease) ? lease->bridge_us : 0;
 
     for (unsigned v = 0; lease_runs(lease) && v < terms->voters; v++) {
-        int64_t end = until(terms, &lease->words[v]);
+        int64_t end = until(terms, &lease->answers[v]);
         if (end > latest && is_granted(terms, lease, end - 1))
             latest = end;
     }
@@ -100,8 +100,8 @@ int64_t serving_lease_until(const struct serving_lease_terms *terms, const struc
 static void forget_answers(struct serving_lease *lease)
 {
     for (unsigned v = 0; v < VOTERS_MAX; v++)
-        lease->words[v] =
-            (struct serving_lease_word){.mark = lease->words[v].mark, .asked_us = lease->words[v].asked_us};
+        lease->answers[v] =
+            (struct lease_answer){.mark = lease->answers[v].mark, .asked_us = lease->answers[v].asked_us};
     lease->since_us = lease->bridge_us = lease->undecided_us = 0;
 }
 
@@ -115,10 +115,10 @@ static void rise(struct data_epoch *highest, const struct data_epoch *data_epoch
 void serving_lease_drop(struct serving_lease *lease)
 {
     serving_lease_enter(lease, LEASE_IDLE);
-    memset(lease->words, 0, sizeof lease->words);
+    memset(lease->answers, 0, sizeof lease->answers);
     lease->since_us = lease->bridge_us = lease->undecided_us = 0;
     lease->data_epoch = lease->former = (struct data_epoch){0};
-    lease->items++;
+    lease->items_id++;
 }
 
 static void ask_for(struct serving_lease *lease, enum lease_state state, struct data_epoch data_epoch)
@@ -190,9 +190,9 @@ void serving_lease_raise_epoch(const struct serving_lease_terms *terms, struct s
     rise(&lease->highest, &lease->data_epoch);
     rise(&lease->had, &lease->data_epoch);
     for (unsigned v = 0; v < terms->voters; v++) {
-        lease->words[v].vouches = lease->words[v].anew = false;
-        if (lease->words[v].said == SAID_PASSED)
-            lease->words[v].said = SAID_NOTHING;
+        lease->answers[v].vouches = lease->answers[v].revouches = false;
+        if (lease->answers[v].said == SAID_PASSED)
+            lease->answers[v].said = SAID_NOTHING;
     }
 }
 
@@ -201,17 +201,17 @@ void serving_lease_raise_epoch(const struct serving_lease_terms *terms, struct s
 struct data_epoch serving_lease_release(struct serving_lease *lease)
 {
     struct data_epoch released = lease->data_epoch, next = released, former = lease->former;
-    uint32_t items = lease->items;
-    struct serving_lease_word words[VOTERS_MAX] = {{0}};
+    uint32_t items_id = lease->items_id;
+    struct lease_answer answers[VOTERS_MAX] = {{0}};
 
     CHECK(released.number > 0);
     /* A voter that has missed the raised data epoch recognizes the items only by its mark. */
     for (unsigned v = 0; v < VOTERS_MAX && former.number > 0; v++)
-        words[v].mark = lease->words[v].mark;
+        answers[v].mark = lease->answers[v].mark;
     next.transfers++;
     ask_for(lease, lease_is_takeover(lease) ? LEASE_ASKS_WITH_ITEMS : lease->state, next);
-    memcpy(lease->words, words, sizeof words);
-    lease->items = items;
+    memcpy(lease->answers, answers, sizeof answers);
+    lease->items_id = items_id;
     lease->former = former;
     return released;
 }
@@ -236,15 +236,15 @@ bool serving_lease_lapse(const struct serving_lease_terms *terms, struct serving
 void serving_lease_adopt(const struct serving_lease_terms *before, struct serving_lease *lease,
                          const unsigned places[VOTERS_MAX], int64_t now)
 {
-    struct serving_lease_word words[VOTERS_MAX] = {{0}};
+    struct lease_answer answers[VOTERS_MAX] = {{0}};
 
     serving_lease_lapse(before, lease, now);
     lease->bridge_us = serving_lease_until(before, lease);
     for (unsigned v = 0; v < VOTERS_MAX; v++) {
         if (places[v] < VOTERS_MAX)
-            words[v].mark = lease->words[places[v]].mark;
+            answers[v].mark = lease->answers[places[v]].mark;
     }
-    memcpy(lease->words, words, sizeof lease->words);
+    memcpy(lease->answers, answers, sizeof lease->answers);
     lease->since_us = 0;
 }
 
@@ -267,41 +267,41 @@ struct grant_request serving_lease_question(const struct serving_lease_terms *te
     serving_lease_lapse(terms, lease, now);
     return (struct grant_request){granule, lease->data_epoch,
                                   lease_runs(lease) && is_granted(terms, lease, now),
-                                  lease->words[voter].mark, lease->copied};
+                                  lease->answers[voter].mark, lease->copied};
 }
 
 /* Returns true if the answer must be ignored, because a later question was already answered, or because the
  * grant would have expired by now. */
-static bool is_late(const struct serving_lease_terms *terms, const struct serving_lease_word *word,
+static bool is_late(const struct serving_lease_terms *terms, const struct lease_answer *answer,
                     int64_t asked_us, int64_t now)
 {
-    return asked_us < word->asked_us || asked_us > now || now - asked_us >= terms->span_us ||
+    return asked_us < answer->asked_us || asked_us > now || now - asked_us >= terms->span_us ||
            asked_us <= terms->adopted_us;
 }
 
 /* The voters vouch for a replica only as long as the holder has not raised the data epoch. */
-static bool may_grant_later(const struct serving_lease *lease, const struct grant_reply *answer)
+static bool may_grant_later(const struct serving_lease *lease, const struct grant_reply *reply)
 {
-    return !lease_is_takeover(lease) || data_epoch_covers(&lease->copied, &answer->data_epoch);
+    return !lease_is_takeover(lease) || data_epoch_covers(&lease->copied, &reply->data_epoch);
 }
 
 bool serving_lease_answered(const struct serving_lease_terms *terms, struct serving_lease *lease,
-                            unsigned voter, int64_t asked_us, const struct grant_reply *answer, int64_t now)
+                            unsigned voter, int64_t asked_us, const struct grant_reply *reply, int64_t now)
 {
-    struct serving_lease_word *word = &lease->words[voter];
-    int order = data_epoch_compare(&answer->data_epoch, &lease->data_epoch);
+    struct lease_answer *answer = &lease->answers[voter];
+    int order = data_epoch_compare(&reply->data_epoch, &lease->data_epoch);
 
     CHECK(voter < terms->voters);
     serving_lease_lapse(terms, lease, now);
-    rise(&lease->highest, &answer->data_epoch);
-    if (lease->state == LEASE_IDLE || is_late(terms, word, asked_us, now) || (answer->granted && order != 0))
+    rise(&lease->highest, &reply->data_epoch);
+    if (lease->state == LEASE_IDLE || is_late(terms, answer, asked_us, now) || (reply->granted && order != 0))
         return false;
-    *word = (struct serving_lease_word){
-        .asked_us = asked_us, .mark = answer->mark, .vouches = answer->vouches, .anew = answer->anew};
-    word->said = answer->granted                               ? SAID_YES
-                 : order < 0 && may_grant_later(lease, answer) ? SAID_HELD
-                                                               : SAID_PASSED;
-    if (word->said != SAID_HELD && lease->since_us == 0)
+    *answer = (struct lease_answer){
+        .asked_us = asked_us, .mark = reply->mark, .vouches = reply->vouches, .revouches = reply->revouches};
+    answer->said = reply->granted                               ? SAID_YES
+                   : order < 0 && may_grant_later(lease, reply) ? SAID_HELD
+                                                                : SAID_PASSED;
+    if (answer->said != SAID_HELD && lease->since_us == 0)
         lease->since_us = now;
     if (lease->former.number > 0 && may_vouch(terms, voters_who(terms, lease, VOUCHES, now)))
         lease->former = (struct data_epoch){0};
@@ -312,21 +312,21 @@ bool serving_lease_answered(const struct serving_lease_terms *terms, struct serv
 uint64_t serving_lease_mark(const struct serving_lease_terms *terms, const struct serving_lease *lease,
                             unsigned voter)
 {
-    const struct serving_lease_word *word = &lease->words[voter];
+    const struct lease_answer *answer = &lease->answers[voter];
 
-    return word->vouches && (terms->sets.old == 0 || word->anew) ? word->mark : 0;
+    return answer->vouches && (terms->sets.old == 0 || answer->revouches) ? answer->mark : 0;
 }
 
 bool serving_lease_renewed(const struct serving_lease_terms *terms, struct serving_lease *lease,
                            unsigned voter, int64_t asked_us, int64_t now)
 {
-    struct serving_lease_word *word = &lease->words[voter];
+    struct lease_answer *answer = &lease->answers[voter];
 
     CHECK(voter < terms->voters);
     serving_lease_lapse(terms, lease, now);
-    if (serving_lease_mark(terms, lease, voter) == 0 || is_late(terms, word, asked_us, now))
+    if (serving_lease_mark(terms, lease, voter) == 0 || is_late(terms, answer, asked_us, now))
         return false;
-    word->asked_us = asked_us;
+    answer->asked_us = asked_us;
     return may_begin(terms, lease, now);
 }
 
@@ -335,7 +335,7 @@ bool serving_lease_is_outbid(const struct serving_lease_terms *terms, const stru
 {
     unsigned v = 0;
 
-    while (v < terms->voters && lease->words[v].said != SAID_PASSED)
+    while (v < terms->voters && lease->answers[v].said != SAID_PASSED)
         v++;
     return v < terms->voters && may_vouch(terms, voters_who(terms, lease, VOUCHES, now));
 }
@@ -347,8 +347,8 @@ bool serving_lease_is_hopeless(const struct serving_lease_terms *terms, const st
     uint32_t vouching = 0;
 
     for (unsigned v = 0; v < terms->voters; v++)
-        vouching |= (uint32_t)(lease->words[v].said == SAID_NOTHING || lease->words[v].vouches ||
-                               (lease_is_takeover(lease) && lease->words[v].said == SAID_HELD))
+        vouching |= (uint32_t)(lease->answers[v].said == SAID_NOTHING || lease->answers[v].vouches ||
+                               (lease_is_takeover(lease) && lease->answers[v].said == SAID_HELD))
                     << v;
     return !may_vouch(terms, vouching);
 }
@@ -361,9 +361,10 @@ bool serving_lease_is_undecided(const struct serving_lease_terms *terms, const s
     bool has_rival = false, is_passed = false;
 
     CHECK(!lease_runs(lease));
-    for (const struct serving_lease_word *word = lease->words; word < lease->words + terms->voters; word++) {
-        has_rival |= word->said == SAID_HELD && now - word->asked_us < terms->span_us / 2;
-        is_passed |= word->said == SAID_PASSED;
+    for (const struct lease_answer *answer = lease->answers; answer < lease->answers + terms->voters;
+         answer++) {
+        has_rival |= answer->said == SAID_HELD && now - answer->asked_us < terms->span_us / 2;
+        is_passed |= answer->said == SAID_PASSED;
     }
     if (!lease_has_items(lease))
         return !has_rival && !is_passed;
@@ -382,8 +383,8 @@ enum serving_lease_advice serving_lease_advice(const struct serving_lease_terms 
     if (lease->state == LEASE_IDLE)
         return SERVING_LEASE_GO_ON;
     for (unsigned v = 0; v < terms->voters; v++) {
-        passed += lease->words[v].said == SAID_PASSED;
-        held += lease->words[v].said == SAID_HELD;
+        passed += lease->answers[v].said == SAID_PASSED;
+        held += lease->answers[v].said == SAID_HELD;
     }
     if (lease_runs(lease))
         return serving_lease_is_outbid(terms, lease, now) ? SERVING_LEASE_RAISE_EPOCH : SERVING_LEASE_GO_ON;
@@ -405,13 +406,13 @@ void serving_lease_check(const struct serving_lease_terms *terms, const struct s
     uint32_t granted = 0;
 
     for (unsigned v = 0; v < VOTERS_MAX; v++) {
-        const struct serving_lease_word *word = &lease->words[v];
-        CHECK(v < terms->voters || (word->said == SAID_NOTHING && word->mark == 0));
-        CHECK(!word->vouches || word->said == SAID_YES);
-        CHECK(!word->anew || word->vouches);
-        CHECK(word->said != SAID_YES || word->mark != 0);
-        CHECK(word->said == SAID_NOTHING || lease->state != LEASE_IDLE);
-        granted |= (uint32_t)(word->said == SAID_YES) << v;
+        const struct lease_answer *answer = &lease->answers[v];
+        CHECK(v < terms->voters || (answer->said == SAID_NOTHING && answer->mark == 0));
+        CHECK(!answer->vouches || answer->said == SAID_YES);
+        CHECK(!answer->revouches || answer->vouches);
+        CHECK(answer->said != SAID_YES || answer->mark != 0);
+        CHECK(answer->said == SAID_NOTHING || lease->state != LEASE_IDLE);
+        granted |= (uint32_t)(answer->said == SAID_YES) << v;
     }
     CHECK(!lease_runs(lease) || lease->bridge_us > 0 || voters_are_enough(&terms->sets, granted));
     CHECK(lease_runs(lease) || lease->bridge_us == 0);

@@ -46,18 +46,18 @@ struct serving_lease_terms {
 int64_t serving_lease_span(int64_t lease_us);
 
 /* The last answer of one voter. */
-struct serving_lease_word {
+struct lease_answer {
     int64_t asked_us; /* when the question was sent */
     uint64_t mark;    /* the mark of the voter's entry (voter.h); valid until the data epoch changes */
     enum { SAID_NOTHING, SAID_YES, SAID_HELD, SAID_PASSED } said;
-    bool vouches; /* counts only while the grant is valid, like `anew` */
-    bool anew;    /* see voter.h */
+    bool vouches;   /* counts only while the grant is valid, like `revouches` */
+    bool revouches; /* see voter.h */
 };
 
 /* The state of one granule. All zeroes: this node has never asked for it. */
 struct serving_lease {
     enum lease_state state;
-    uint32_t items;               /* changes whenever the kept items become invalid */
+    uint32_t items_id;            /* changes whenever the kept items become invalid */
     struct data_epoch data_epoch; /* the data epoch that this node asks for; number 0: none */
     struct data_epoch highest;    /* the highest one that this process has received */
     struct data_epoch had;        /* the highest one whose items this process had, or was about to get */
@@ -72,7 +72,7 @@ struct serving_lease {
     int64_t since_us;
     int64_t bridge_us;    /* the end of the lease that the voters of the previous record have granted */
     int64_t undecided_us; /* since when the caller waits for absent voters (leases_wait.c); 0: it does not */
-    struct serving_lease_word words[VOTERS_MAX];
+    struct lease_answer answers[VOTERS_MAX];
 };
 
 static inline bool lease_runs(const struct serving_lease *lease)

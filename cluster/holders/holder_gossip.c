@@ -21,7 +21,7 @@ enum {
     /* Short, so that a node that does not answer cannot keep this one from asking others. */
     ASKED_LIFE_US = 2000 * MILLISECOND,
     ASK_PERIOD_US = 100 * MILLISECOND,
-    ASK_IN_VAIN = 3, /* if this number of nodes have no table either, there is none */
+    EMPTY_ANSWERS_MAX = 3, /* if this number of nodes have no table either, there is none */
     RETURNED_US = 20 * MILLISECOND,
     HURRY = 10,
     /* Time without comparisons because of vitals, after news and after such a comparison. */
@@ -154,7 +154,7 @@ static void last_of(struct cluster *c, struct table_session *s, const struct hol
         if (m->flags & HOLDER_LEARNED)
             learn(c);
         else
-            c->vain++;
+            c->empty_answers++;
     }
     if (s->kind == TABLE_SERVED && (m->flags & HOLDER_ANSWER) && cluster_settled(c)) {
         c->counters.table_exchanges_served++;
@@ -238,16 +238,16 @@ static int ascending(const void *a, const void *b)
     return (int)*(const uint16_t *)a - (int)*(const uint16_t *)b;
 }
 
-/* Writes a packet with at most `most` entries, and returns their number. The entries that were sent least
+/* Writes a packet with at most `max` entries, and returns their number. The entries that were sent least
  * often are chosen. They are then sorted by granule, because messages must have this order. */
-static unsigned news_packet(struct cluster *c, unsigned most, unsigned rounds, struct holder_writer *w,
+static unsigned news_packet(struct cluster *c, unsigned max, unsigned rounds, struct holder_writer *w,
                             uint8_t *room)
 {
     unsigned granules = holders_granules(c->table), count = 0;
     uint16_t chosen[NEWS_ENTRIES_MAX] = {0};
 
     holder_write_entries(w, room, DATAGRAM_MAX, granules, 0);
-    for (uint32_t at = rumours_first(c->news); at != RUMOURS_END && count < most;) {
+    for (uint32_t at = rumours_first(c->news); at != RUMOURS_END && count < max;) {
         uint32_t g = at;
         if (!holder_write_entry(w, g, holders_at(c->table, g)))
             break;
@@ -377,7 +377,8 @@ static void learning_decide(struct cluster *c, int64_t now)
         return;
     c->ask_us = now + ASK_PERIOD_US;
     teacher = pick_teacher(c, &owners);
-    if (!owners && cluster_is_calm(c, now) && c->vain >= (count < ASK_IN_VAIN ? count : ASK_IN_VAIN)) {
+    if (!owners && cluster_is_calm(c, now) &&
+        c->empty_answers >= (count < EMPTY_ANSWERS_MAX ? count : EMPTY_ANSWERS_MAX)) {
         learn(c);
         return;
     }

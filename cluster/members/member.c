@@ -479,11 +479,11 @@ const struct record *membership_next(const struct membership *m, uint32_t *curso
     return *cursor < roster_end(m->roster) ? &roster_at(m->roster, (*cursor)++)->record : NULL;
 }
 
-struct voter_note *membership_note(const struct membership *m, const struct node_id *id)
+struct voter_advert *membership_advert(const struct membership *m, const struct node_id *id)
 {
     uint32_t member = roster_find(m->roster, id);
 
-    return member != NO_MEMBER ? &roster_at(m->roster, member)->note : NULL;
+    return member != NO_MEMBER ? &roster_at(m->roster, member)->advert : NULL;
 }
 
 const struct record *membership_find(const struct membership *m, const struct node_id *id, struct vitals *out)

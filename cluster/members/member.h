@@ -165,8 +165,8 @@ const struct record *membership_next(const struct membership *, uint32_t *cursor
         for (const struct record *r; (r = membership_next(members, &cursor_)) != NULL;)
 /* Returns NULL if the node is unknown. `out` may be NULL. */
 const struct record *membership_find(const struct membership *, const struct node_id *, struct vitals *out);
-/* Returns the note about a member, which the caller may change, or NULL if the node is unknown. */
-struct voter_note *membership_note(const struct membership *, const struct node_id *);
+/* Returns the advert about a member, which the caller may change, or NULL if the node is unknown. */
+struct voter_advert *membership_advert(const struct membership *, const struct node_id *);
 /* Returns the number of members that are alive or suspect. It includes this node, unless it has left. */
 uint32_t membership_live(const struct membership *);
 unsigned membership_health(const struct membership *); /* 0: all is well (health.h) */

@@ -65,7 +65,7 @@ struct vitals {
     uint32_t voters; /* identifies the list of voters; 0: the node serves without leases (binding.c) */
 };
 /* What the member has said about itself as a possible voter (voters/leases_lead.c). */
-struct voter_note {
+struct voter_advert {
     uint64_t boots, list;
     int64_t at_us; /* 0: nothing */
     uint8_t flags;

@@ -86,7 +86,7 @@ static bool item_fits(enum grant_message_type type, const struct grant_item *ite
         return data_epoch_fits(l) &&
                (item->flags <= GRANT_FLAG_GRANTED ||
                 item->flags == (GRANT_FLAG_GRANTED | GRANT_FLAG_VOUCHES) ||
-                item->flags == (GRANT_FLAG_GRANTED | GRANT_FLAG_VOUCHES | GRANT_FLAG_ANEW)) &&
+                item->flags == (GRANT_FLAG_GRANTED | GRANT_FLAG_VOUCHES | GRANT_FLAG_REVOUCHES)) &&
                marked == (item->flags != 0);
     case GRANT_TAKE_OVER: return data_epoch_fits(l) && item->flags == 0 && marked && item->mark <= INT64_MAX;
     case GRANT_OFFER: return data_epoch_fits(l) && item->flags <= GRANT_UNUSED && item->mark <= UINT32_MAX;
@@ -135,11 +135,11 @@ bool grant_message_read(struct slice packet, unsigned granules, struct grant_mes
     m->marks = get(&at, 8);
     m->items = at;
     m->count = (unsigned)((packet.len - HEAD) / ITEM);
-    for (unsigned i = 0, least = 0; i < m->count; i++) {
+    for (unsigned i = 0, lowest = 0; i < m->count; i++) {
         struct grant_item item = grant_message_item(m, i);
-        if (item.granule < least || item.granule >= granules || !item_fits(m->type, &item))
+        if (item.granule < lowest || item.granule >= granules || !item_fits(m->type, &item))
             return false;
-        least = item.granule + 1;
+        lowest = item.granule + 1;
     }
     return head_fits(m);
 }

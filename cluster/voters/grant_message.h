@@ -50,7 +50,7 @@ enum {
     GRANT_UNUSED = 1,       /* offer: the sender is the donor, and its recipient has died */
     GRANT_FLAG_GRANTED = 1, /* answers */
     GRANT_FLAG_VOUCHES = 2, /* answers: no other node has served the granule since the asker did */
-    GRANT_FLAG_ANEW =
+    GRANT_FLAG_REVOUCHES =
         4 /* answers: the asker has also served it since the voters began to change; see voter.h */
 };
 

@@ -118,7 +118,7 @@ static void hear_voter(struct cluster *c, unsigned voter, const struct voter_mes
         struct voters_record next = p->next;
 
         leases_adopt(c, &next); /* this ends the proposal */
-        notes_tell_all(c);
+        adverts_tell_all(c);
     }
 }
 
@@ -159,13 +159,13 @@ void leases_about_voters(struct cluster *c, const struct message_sender *from, c
     unsigned voter;
 
     switch (m->type) {
-    case VOTER_HERE: notes_hear(c, from, m); return;
+    case VOTER_HERE: adverts_hear(c, from, m); return;
     case VOTER_PROMISE:
     case VOTER_ACCEPT:
         if (take_part(c, m, &reply))
             leases_say(c, &from->address, &reply);
         else if (m->list != c->leases->list)
-            notes_tell_record(c, &from->address);
+            adverts_tell_record(c, &from->address);
         return;
     case VOTER_PROMISED:
     case VOTER_ACCEPTED:

@@ -21,7 +21,7 @@ static void answer_item(struct cluster *c, const struct address *from, const str
     if (a.is_withheld)
         return;
     item.flags = (a.granted ? GRANT_FLAG_GRANTED : 0U) | (a.vouches ? GRANT_FLAG_VOUCHES : 0U) |
-                 (a.anew ? GRANT_FLAG_ANEW : 0U);
+                 (a.revouches ? GRANT_FLAG_REVOUCHES : 0U);
     item.data_epoch = a.data_epoch;
     item.mark = a.mark;
     if (a.granted && !voter_is_synced(&c->leases->voter, item.granule))

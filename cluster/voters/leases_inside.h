@@ -88,14 +88,14 @@ struct leases {
     bool unclear; /* the seeds do not say which nodes are the voters, so `bound` stays false */
     bool alone;   /* there has never been another node */
     bool first;   /* this node was alone, and other nodes get no keys from it before it needs leases */
-    bool had_most;
+    bool has_heard_quorum;
     struct quorum_outage outage;
-    bool has_quorum;   /* in this round; see wait_note_quorum() */
-    int64_t *until_us; /* for each granule; see the hook `leased` */
-    uint32_t *items;   /* the values that were published last */
-    bool will_save;    /* this node has left, and its items will be saved; see leases_save.c */
+    bool has_quorum;    /* in this round; see wait_note_quorum() */
+    int64_t *until_us;  /* for each granule; see the hook `leased` */
+    uint32_t *items_id; /* the values that were published last */
+    bool will_save;     /* this node has left, and its items will be saved; see leases_save.c */
     int64_t started_us;
-    int64_t rest_since_us, rest_asked_us; /* for notes_all_rest() */
+    int64_t rest_since_us, rest_asked_us; /* for adverts_all_rest() */
     int64_t whole_us;          /* for leases_wait_for_items(): since when all granules have been served */
     struct cluster_kept *kept; /* what this voter has read from the save-file, until it starts */
     bool has_standbys;         /* the option standby is on */
@@ -120,7 +120,7 @@ struct leases {
 };
 
 /* Returns true if this node asks for leases, because it is strict and there are voters. */
-static inline bool leases_kept(const struct cluster *c)
+static inline bool leases_are_used(const struct cluster *c)
 {
     return c->leases != NULL && c->options.strict;
 }
@@ -199,30 +199,30 @@ bool seeds_have_substitute(const struct cluster *, unsigned voter);
 /* Replaces the voters if a majority of them has substitutes. */
 void seeds_recover(struct cluster *);
 
-/* ---- leases_notes.c: what the nodes say about themselves as possible voters ---- */
+/* ---- leases_adverts.c: what the nodes say about themselves as possible voters ---- */
 /* Returns true if this node could be a voter now. */
-bool notes_self_is_ready(const struct cluster *);
+bool adverts_self_is_ready(const struct cluster *);
 /* These send the present record, and the state of this node: to a node that may have an older record, to the
  * voters, or to all nodes. The last one begins with the voters, because they have to answer the others. */
-void notes_tell_record(struct cluster *, const struct address *to);
-void notes_tell_voters(struct cluster *);
-void notes_tell_all(struct cluster *);
+void adverts_tell_record(struct cluster *, const struct address *to);
+void adverts_tell_voters(struct cluster *);
+void adverts_tell_all(struct cluster *);
 /* Asks the voters and some other nodes about their state. */
-void notes_ask(struct cluster *);
-bool notes_heard_since(const struct cluster *, const struct record *, int64_t since_us);
+void adverts_ask(struct cluster *);
+bool adverts_heard_since(const struct cluster *, const struct record *, int64_t since_us);
 /* Asks the living nodes for which that is false. */
-void notes_ask_unheard(struct cluster *, int64_t since_us);
+void adverts_ask_unheard(struct cluster *, int64_t since_us);
 /* Returns what this process has said, or NULL if it has said nothing yet. */
-const struct voter_note *notes_of(const struct cluster *, const struct record *);
+const struct voter_advert *adverts_of(const struct cluster *, const struct record *);
 /* Returns true if the node has lately sent this flag of enum NODE_... */
-bool notes_say(const struct cluster *, const struct record *, uint8_t flag);
+bool adverts_say(const struct cluster *, const struct record *, uint8_t flag);
 /* Returns true if the node has a state file, but has lately said that it cannot write it. */
-bool notes_disk_fails(const struct cluster *, const struct record *);
+bool adverts_disk_fails(const struct cluster *, const struct record *);
 /* Returns true if another node lives, takes granules, and does not stop. */
-bool notes_others_stay(const struct cluster *);
+bool adverts_others_stay(const struct cluster *);
 /* Returns true if all living nodes have said something. */
-bool notes_are_complete(const struct cluster *);
-void notes_hear(struct cluster *, const struct message_sender *, const struct voter_message *);
+bool adverts_are_complete(const struct cluster *);
+void adverts_hear(struct cluster *, const struct message_sender *, const struct voter_message *);
 
 /* ---- leases_choose.c: choosing a record ---- */
 /* Returns when all leases have expired that were granted until this time, on all clocks. */
@@ -259,7 +259,7 @@ bool leases_voter_stays(const struct cluster *, unsigned voter);
 /* Returns the voters that have answered recently, with one bit for each. */
 uint32_t leases_answering(const struct cluster *);
 /* Returns true if a majority has answered questions that were sent at this time or later. */
-bool leases_most_have_answered(const struct cluster *, int64_t asked_us);
+bool leases_quorum_answered(const struct cluster *, int64_t asked_us);
 void leases_ask_voter(struct cluster *, unsigned voter);
 /* Returns the voters that need no question in this round, with one bit for each. */
 unsigned leases_rest(const struct cluster *, unsigned round);

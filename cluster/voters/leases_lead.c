@@ -48,9 +48,9 @@ static bool lists_differ(const struct cluster *c)
     if (c->leases->record.number > 0)
         return false;
     FOR_EACH_MEMBER (r, c->members) {
-        const struct voter_note *note = r->state <= MEMBER_SUSPECT ? notes_of(c, r) : NULL;
+        const struct voter_advert *advert = r->state <= MEMBER_SUSPECT ? adverts_of(c, r) : NULL;
 
-        if (note != NULL && !node_id_equals(&r->id, &c->self) && note->list != c->leases->list)
+        if (advert != NULL && !node_id_equals(&r->id, &c->self) && advert->list != c->leases->list)
             return true;
     }
     return false;
@@ -83,7 +83,7 @@ static bool must_go(struct cluster *c, const struct voters_record *present, unsi
 
     if (there != NULL) {
         *gone_us = 0;
-        return notes_say(c, there, NODE_STOPS) || notes_disk_fails(c, there);
+        return adverts_say(c, there, NODE_STOPS) || adverts_disk_fails(c, there);
     }
     if (*gone_us == 0)
         *gone_us = now;
@@ -153,17 +153,18 @@ static unsigned points_of(const struct cluster *c, const struct record *r, const
 static const struct record *best_for(const struct cluster *c, const struct wish *w, const struct wish *but)
 {
     const struct record *best = NULL;
-    unsigned most = 0, points;
+    unsigned best_points = 0, points;
 
     FOR_EACH_MEMBER (r, c->members) {
-        if (r->state != MEMBER_ALIVE || r->probation > 0 || !notes_say(c, r, NODE_IS_READY) ||
+        if (r->state != MEMBER_ALIVE || r->probation > 0 || !adverts_say(c, r, NODE_IS_READY) ||
             has(w, &r->id) || has(but, &r->id))
             continue;
         points = points_of(c, r, w);
         /* If two nodes are equally good, the one that has run for longer is better. */
-        if (best == NULL || points > most || (points == most && r->incarnation < best->incarnation)) {
+        if (best == NULL || points > best_points ||
+            (points == best_points && r->incarnation < best->incarnation)) {
             best = r;
-            most = points;
+            best_points = points;
         }
     }
     return best;
@@ -323,7 +324,7 @@ static bool can_decide(const struct cluster *c, const struct voters_record *pres
     for (unsigned s = 0; s < present->count; s++) {
         const struct record *r = leases_who_has(c, s);
 
-        living |= (uint32_t)(r != NULL && !notes_say(c, r, NODE_FORGETS)) << s;
+        living |= (uint32_t)(r != NULL && !adverts_say(c, r, NODE_FORGETS)) << s;
     }
     return voters_are_enough(&sets, living);
 }
@@ -332,12 +333,12 @@ static bool can_decide(const struct cluster *c, const struct voters_record *pres
 static bool is_held_by_peer(const struct cluster *c, unsigned g)
 {
     const struct holder *holder = &holders_at(c->table, g)->holder;
-    const struct voter_note *note;
+    const struct voter_advert *advert;
 
     if (node_id_equals(&holder->id, &c->self) || cluster_life(c, holder) != HOLDER_LIVES)
         return false;
-    note = notes_of(c, membership_find(c->members, &holder->id, NULL));
-    return note != NULL && note->list == c->leases->list;
+    advert = adverts_of(c, membership_find(c->members, &holder->id, NULL));
+    return advert != NULL && advert->list == c->leases->list;
 }
 
 /* Returns true if the voters in this node's cluster-seeds are those of the cluster. The node itself may never
@@ -354,7 +355,7 @@ static bool first_voters_are_in_use(const struct cluster *c)
  * cluster, because it may have been started with other seeds. It ignores voters with other seeds. */
 static bool is_leader(const struct cluster *c, const struct voters_record *present)
 {
-    bool ready = notes_self_is_ready(c);
+    bool ready = adverts_self_is_ready(c);
 
     if (present->number == 0 && !first_voters_are_in_use(c))
         return false;
@@ -363,9 +364,9 @@ static bool is_leader(const struct cluster *c, const struct voters_record *prese
         bool other_is_ready;
 
         if (r == NULL || node_id_equals(&r->id, &c->self) ||
-            (present->number == 0 && notes_of(c, r)->list != c->leases->list))
+            (present->number == 0 && adverts_of(c, r)->list != c->leases->list))
             continue;
-        other_is_ready = notes_say(c, r, NODE_IS_READY);
+        other_is_ready = adverts_say(c, r, NODE_IS_READY);
         if (other_is_ready != ready ? other_is_ready : node_id_compare(&r->id, &c->self) < 0)
             return false;
     }
@@ -430,8 +431,8 @@ static void look_at_voters(struct cluster *c, int64_t now)
 
     if (voters_find(&present, &c->self) == present.count)
         return;
-    notes_ask(c);
-    if (!leases_rule(c) || leases_others(c).without > 0 || !notes_are_complete(c))
+    adverts_ask(c);
+    if (!leases_rule(c) || leases_others(c).without > 0 || !adverts_are_complete(c))
         return;
     if (!is_leader(c, &present)) {
         lead->search_us = 0;
@@ -471,7 +472,7 @@ void leading_decide(struct cluster *c, int64_t now)
     choose_decide(c, now);
     if (now < lead->look_us)
         return;
-    lead->look_us = now + (seeds_need_record(c) && notes_are_complete(c) ? FIRST_LOOK_US : LOOK_US);
+    lead->look_us = now + (seeds_need_record(c) && adverts_are_complete(c) ? FIRST_LOOK_US : LOOK_US);
     if (seeds_note_voters(c))
         leases_remember(c);
     seeds_recover(c);
@@ -495,8 +496,8 @@ int64_t leading_next_us(const struct cluster *c)
 static bool has_successor(const struct cluster *c, const struct voters_record *present)
 {
     FOR_EACH_MEMBER (r, c->members)
-        if (r->state == MEMBER_ALIVE && r->probation == 0 && !notes_say(c, r, NODE_STOPS) &&
-            !notes_say(c, r, NODE_FORGETS) && voters_find(present, &r->id) == present->count)
+        if (r->state == MEMBER_ALIVE && r->probation == 0 && !adverts_say(c, r, NODE_STOPS) &&
+            !adverts_say(c, r, NODE_FORGETS) && voters_find(present, &r->id) == present->count)
             return true;
     return false;
 }
@@ -506,7 +507,7 @@ bool leading_just_leaves(const struct cluster *c, unsigned voter)
     const struct record *r = leases_who_has(c, voter);
     struct voters_record present;
 
-    if (r == NULL || r->weight > 0 || !notes_say(c, r, NODE_STOPS))
+    if (r == NULL || r->weight > 0 || !adverts_say(c, r, NODE_STOPS))
         return false;
     present = leases_record(c);
     return !voters_are_joint(&present) && !has_successor(c, &present);
@@ -516,7 +517,7 @@ bool leading_just_leaves(const struct cluster *c, unsigned voter)
 static bool some_are_suspected(const struct cluster *c)
 {
     FOR_EACH_MEMBER (r, c->members)
-        if (r->state == MEMBER_SUSPECT && !notes_say(c, r, NODE_STOPS) && !notes_say(c, r, NODE_FORGETS))
+        if (r->state == MEMBER_SUSPECT && !adverts_say(c, r, NODE_STOPS) && !adverts_say(c, r, NODE_FORGETS))
             return true;
     return false;
 }
@@ -529,15 +530,15 @@ bool leading_is_needed(const struct cluster *c)
     unsigned self = voters_find(&present, &c->self);
     uint32_t answering = leases_answering(c), living = 0, staying = 0;
 
-    if (!leases_rule(c) || self == present.count || !notes_others_stay(c))
+    if (!leases_rule(c) || self == present.count || !adverts_others_stay(c))
         return false;
     for (unsigned s = 0; s < present.count; s++) {
         const struct record *r = leases_who_has(c, s);
 
-        if (r == NULL || (!(answering >> s & 1) && notes_disk_fails(c, r)))
+        if (r == NULL || (!(answering >> s & 1) && adverts_disk_fails(c, r)))
             continue;
         living |= 1U << s;
-        staying |= (uint32_t)(s != self && !notes_say(c, r, NODE_STOPS)) << s;
+        staying |= (uint32_t)(s != self && !adverts_say(c, r, NODE_STOPS)) << s;
     }
     return voters_are_enough(&sets, living) && !voters_are_enough(&sets, staying);
 }
@@ -558,7 +559,7 @@ bool leading_may_be_needed(const struct cluster *c)
     for (unsigned s = 0; s < present.count; s++) {
         const struct record *r = leases_who_has(c, s);
 
-        others |= (uint32_t)(r != NULL ? !notes_say(c, r, NODE_STOPS) : !has_left(c, &present, s)) << s;
+        others |= (uint32_t)(r != NULL ? !adverts_say(c, r, NODE_STOPS) : !has_left(c, &present, s)) << s;
     }
     others &= ~(1U << self);
     return voters_are_enough(&sets, others | 1U << self) && !voters_are_enough(&sets, others);
@@ -568,9 +569,9 @@ bool leading_may_be_needed(const struct cluster *c)
 static bool another_can_vote(const struct cluster *c)
 {
     FOR_EACH_MEMBER (r, c->members)
-        if (r->state <= MEMBER_SUSPECT && !node_id_equals(&r->id, &c->self) && !notes_say(c, r, NODE_STOPS) &&
-            !notes_say(c, r, NODE_FORGETS))
-            return notes_are_complete(c);
+        if (r->state <= MEMBER_SUSPECT && !node_id_equals(&r->id, &c->self) &&
+            !adverts_say(c, r, NODE_STOPS) && !adverts_say(c, r, NODE_FORGETS))
+            return adverts_are_complete(c);
     return false;
 }
 
@@ -584,7 +585,7 @@ bool leading_is_stuck(const struct cluster *c)
 static bool some_disk_fails(const struct cluster *c)
 {
     FOR_EACH_MEMBER (r, c->members)
-        if (r->state <= MEMBER_SUSPECT && notes_disk_fails(c, r))
+        if (r->state <= MEMBER_SUSPECT && adverts_disk_fails(c, r))
             return true;
     return false;
 }
@@ -604,7 +605,7 @@ bool leading_hands_over(struct cluster *c)
         return false;
     if (voters_are_joint(&present))
         return true;
-    if (!notes_are_complete(c))
+    if (!adverts_are_complete(c))
         return waited < ANSWER_US;
     return some_are_suspected(c) || has_successor(c, &present) || wants_others(c, &present, &w);
 }
@@ -621,9 +622,9 @@ bool cluster_may_have_taken_majority(const struct cluster *c)
 
 void leases_drain(struct cluster *c)
 {
-    if (!leases_kept(c))
+    if (!leases_are_used(c))
         return;
-    notes_tell_voters(c);
+    adverts_tell_voters(c);
     c->leases->leading.look_us = cluster_now(c);
 }
 
@@ -636,12 +637,12 @@ bool cluster_voters_are_lost(struct cluster *c)
     struct voters_record next = {.count = 0};
     struct wish w = {.count = 0};
 
-    if (!leases_kept(c) || cluster_hears_voters(c) || c->draining || c->left)
+    if (!leases_are_used(c) || cluster_hears_voters(c) || c->draining || c->left)
         return false;
     add(&w, &c->self, &membership_find(c->members, &c->self, NULL)->address);
     FOR_EACH_MEMBER (r, c->members)
-        if (w.count < 3 && r->state == MEMBER_ALIVE && !has(&w, &r->id) && notes_of(c, r) != NULL &&
-            !notes_say(c, r, NODE_STOPS) && !notes_say(c, r, NODE_FORGETS))
+        if (w.count < 3 && r->state == MEMBER_ALIVE && !has(&w, &r->id) && adverts_of(c, r) != NULL &&
+            !adverts_say(c, r, NODE_STOPS) && !adverts_say(c, r, NODE_FORGETS))
             add(&w, &r->id, &r->address);
     next.count = w.count == 3 ? 3 : 1;
     memcpy(next.voter, w.voter, next.count * sizeof *next.voter);

@@ -24,10 +24,10 @@ bool seeds_include(const struct cluster *c, const struct address *at)
 bool seeds_are_common(const struct cluster *c)
 {
     FOR_EACH_MEMBER (r, c->members) {
-        const struct voter_note *note = notes_of(c, r);
+        const struct voter_advert *advert = adverts_of(c, r);
 
         if (r->state <= MEMBER_SUSPECT && !node_id_equals(&r->id, &c->self) &&
-            (note == NULL || note->seeds != c->leases->first_list))
+            (advert == NULL || advert->seeds != c->leases->first_list))
             return false;
     }
     return true;
@@ -35,14 +35,15 @@ bool seeds_are_common(const struct cluster *c)
 
 /* ---- rule 1 ---- */
 
-/* Unlike notes_say(), it also trusts an old note, because a node that is no voter seldom gets new ones. */
+/* Unlike adverts_say(), it also trusts an old advert, because a node that is no voter seldom gets new ones.
+ */
 static bool wants_record(const struct cluster *c, const struct record *r)
 {
-    const struct voter_note *note = notes_of(c, r);
+    const struct voter_advert *advert = adverts_of(c, r);
 
     if (node_id_equals(&r->id, &c->self))
-        return notes_say(c, r, NODE_NEEDS_VOTE_FILE);
-    return note != NULL && note->list == c->leases->list && (note->flags & NODE_NEEDS_VOTE_FILE);
+        return adverts_say(c, r, NODE_NEEDS_VOTE_FILE);
+    return advert != NULL && advert->list == c->leases->list && (advert->flags & NODE_NEEDS_VOTE_FILE);
 }
 
 /* The substitute of a single first voter is a quorum by itself, so a record would not stop it. */
@@ -116,7 +117,7 @@ static uint32_t displaced_voters(const struct cluster *c, bool needs_substitute)
         const struct record *there = leases_at_seed(c, s);
 
         if (there != NULL && is_voter(c, noted) && find_living(c, noted) == NULL &&
-            (!needs_substitute || notes_say(c, there, NODE_MAY_SUBSTITUTE)))
+            (!needs_substitute || adverts_say(c, there, NODE_MAY_SUBSTITUTE)))
             voters |= 1U << voters_find(&l->record, noted);
     }
     return voters;
@@ -134,7 +135,7 @@ static bool are_majority(const struct cluster *c, uint32_t voters)
     const struct voter_sets *sets = &c->leases->terms.sets;
 
     return 2 * (unsigned)__builtin_popcount(voters) > c->options.voter_count &&
-           (voters_are_most(sets->now, voters) || voters_are_most(sets->old, voters));
+           (voters_are_majority(sets->now, voters) || voters_are_majority(sets->old, voters));
 }
 
 static void add_voter(struct voters_record *r, const struct node_id *id, const struct address *at)
@@ -152,7 +153,7 @@ void seeds_recover(struct cluster *c)
 
     if (cluster_hears_voters(c) || c->draining || c->left || !are_majority(c, displaced_voters(c, false)))
         return;
-    notes_ask(c);
+    adverts_ask(c);
     if (!are_majority(c, displaced_voters(c, true)))
         return;
     for (unsigned s = 0; s < c->options.voter_count; s++) {

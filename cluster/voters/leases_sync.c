@@ -57,7 +57,7 @@ void sync_start(struct cluster *c)
     struct vote_sector s;
 
     l->voter.is_durable = l->voter.is_dirty = file->may_exist;
-    if (file->bytes == NULL || file->valid_from == 0 || !leases_kept(c))
+    if (file->bytes == NULL || file->valid_from == 0 || !leases_are_used(c))
         return;
     for (unsigned g = 0; g < granules_of(c); g += VOTES_PER_SECTOR)
         if (vote_sector_read(file->bytes + vote_file_bytes(g), &c->self, &s) && s.first == g &&
@@ -122,7 +122,7 @@ static void send_deferred(struct cluster *c)
     for (unsigned g = 0; g < granules_of(c); g++)
         if (is_due(c->leases, &c->leases->sync.deferred[g]))
             send_from(c, g);
-    if (leases_kept(c))
+    if (leases_are_used(c))
         leases_look(c);
     cluster_arm(c);
 }
@@ -150,7 +150,7 @@ static bool has_shrunk(const struct cluster *c, int64_t now)
 /* Nodes that are not strict serve without asking, so their voters do not know which items are current. */
 static bool is_possible(const struct cluster *c)
 {
-    return leases_kept(c) && c->hooks.remember != NULL && c->options.vote_file.has_writer;
+    return leases_are_used(c) && c->hooks.remember != NULL && c->options.vote_file.has_writer;
 }
 
 bool sync_is_needed(const struct cluster *c)

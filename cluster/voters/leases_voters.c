@@ -117,7 +117,7 @@ void cluster_disk_is(struct cluster *c, enum cluster_disk disk)
     if (c->leases == NULL || c->leases->disk == disk)
         return;
     c->leases->disk = disk;
-    notes_tell_voters(c);
+    adverts_tell_voters(c);
 }
 
 bool leases_is_voter(const struct cluster *c)
@@ -161,7 +161,7 @@ static void ask_others(struct cluster *c, const struct voters_record *next)
     unsigned places[VOTERS_MAX];
 
     find_places(c, next, places);
-    for (unsigned g = 0; leases_kept(c) && g < granules_of(c); g++)
+    for (unsigned g = 0; leases_are_used(c) && g < granules_of(c); g++)
         serving_lease_adopt(&l->terms, &c->granules[g].lease, places, cluster_now(c));
     for (unsigned s = 0; s < VOTERS_MAX; s++) {
         if (places[s] == VOTERS_MAX)
@@ -180,7 +180,7 @@ static void start_over(struct cluster *c)
 {
     struct leases *l = c->leases;
 
-    for (unsigned g = 0; leases_kept(c) && g < granules_of(c); g++)
+    for (unsigned g = 0; leases_are_used(c) && g < granules_of(c); g++)
         serving_lease_drop(&c->granules[g].lease);
     l->outage = (struct quorum_outage){0};
     voter_start_over(&l->voter, cluster_now(c));
@@ -206,11 +206,11 @@ void leases_adopt(struct cluster *c, const struct voters_record *next)
         start_over(c);
     leases_remember(c);
     cluster_tell_vitals(c);
-    if (leases_kept(c)) /* answers count only if the questions are sent after this moment */
+    if (leases_are_used(c)) /* answers count only if the questions are sent after this moment */
         l->round_us = cluster_now(c) + 1;
     if (c->hooks.voters != NULL)
         c->hooks.voters(c->hooks.owner, next);
-    if (leases_kept(c) && c->started) /* the change may have ended leases */
+    if (leases_are_used(c) && c->started) /* the change may have ended leases */
         leases_look(c);
 }
 
@@ -218,7 +218,7 @@ void leases_replace_lost(struct cluster *c, struct voters_record *next)
 {
     next->number = (c->leases->record.number / VOTERS_LOST_STEP + 1) * VOTERS_LOST_STEP;
     leases_adopt(c, next);
-    notes_tell_all(c);
+    adverts_tell_all(c);
 }
 
 bool leases_differ(const struct cluster *c, const struct vitals *theirs)
@@ -229,7 +229,7 @@ bool leases_differ(const struct cluster *c, const struct vitals *theirs)
 void leases_saw(struct cluster *c, const struct message_sender *from, const struct vitals *theirs)
 {
     if (c->leases != NULL && leases_differ(c, theirs))
-        notes_tell_record(c, &from->address);
+        adverts_tell_record(c, &from->address);
 }
 
 /* Later records differ only for a moment. */

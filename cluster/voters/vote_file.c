@@ -6,7 +6,7 @@
 #include "server/base/check.h"
 
 enum { CHECKSUM_AT = VOTE_SECTOR_BYTES - 8 };
-enum { VOUCHES = 1, ANEW = 2 };
+enum { VOUCHES = 1, REVOUCHES = 2 };
 static const uint8_t magic_and_version[] = {'C', 'R', 'L', 'V', 1};
 
 void vote_sector_seal(const struct node_id *id, uint8_t bytes[VOTE_SECTOR_BYTES])
@@ -35,7 +35,7 @@ void vote_sector_write(const struct vote_sector *s, const struct node_id *id,
         at = number_put(at, v->data_epoch.transfers, 4);
         at = number_put(at, v->holder, 8);
         at = number_put(at, v->mark, 8);
-        at = number_put(at, (v->vouches ? VOUCHES : 0U) | (v->anew ? ANEW : 0U), 1);
+        at = number_put(at, (v->vouches ? VOUCHES : 0U) | (v->revouches ? REVOUCHES : 0U), 1);
     }
     CHECK(at <= bytes + CHECKSUM_AT);
     vote_sector_seal(id, bytes);
@@ -59,9 +59,9 @@ static bool read_vote(const uint8_t **at, struct vote *v)
     v->mark = take(at, 8);
     flags = take(at, 1);
     v->vouches = flags & VOUCHES;
-    v->anew = flags & ANEW;
+    v->revouches = flags & REVOUCHES;
     return v->data_epoch.number <= INT64_MAX && v->data_epoch.transfers <= INT32_MAX &&
-           (v->data_epoch.number == 0) == (v->mark == 0) && (v->vouches || !v->anew);
+           (v->data_epoch.number == 0) == (v->mark == 0) && (v->vouches || !v->revouches);
 }
 
 bool vote_sector_read(const uint8_t bytes[VOTE_SECTOR_BYTES], const struct node_id *id, struct vote_sector *s)

@@ -53,10 +53,10 @@ void voter_adopt(struct voter_state *s, uint64_t list, bool joint)
     for (unsigned g = 0; g < s->granules; g++) {
         struct grant_entry *e = &s->entries[g];
 
-        e->vouches = e->vouches && (joint || e->anew);
-        e->anew = false;
-        e->former.vouches = e->former.vouches && (joint || e->former.anew);
-        e->former.anew = false;
+        e->vouches = e->vouches && (joint || e->revouches);
+        e->revouches = false;
+        e->former.vouches = e->former.vouches && (joint || e->former.revouches);
+        e->former.revouches = false;
     }
 }
 
@@ -64,8 +64,8 @@ void voter_keep_vouches(struct voter_state *s)
 {
     CHECK(s->joint);
     for (struct grant_entry *e = s->entries; e < s->entries + s->granules; e++) {
-        e->anew = e->vouches;
-        e->former.anew = e->former.vouches;
+        e->revouches = e->vouches;
+        e->former.revouches = e->former.vouches;
     }
 }
 
@@ -80,7 +80,7 @@ struct vote voter_vote(const struct voter_state *s, unsigned granule)
 {
     const struct grant_entry *e = &s->entries[granule];
 
-    return (struct vote){e->data_epoch, e->holder, e->mark, e->vouches, e->anew};
+    return (struct vote){e->data_epoch, e->holder, e->mark, e->vouches, e->revouches};
 }
 
 /* The grant counts as expired, but not as released, so that the granule is reserved for a standby. The entry
@@ -90,13 +90,14 @@ void voter_restore(struct voter_state *s, unsigned granule, const struct vote *v
     CHECK(s->is_durable && granule < s->granules && s->entries[granule].mark == 0);
     if (v->data_epoch.number == 0)
         return;
-    s->entries[granule] = (struct grant_entry){.data_epoch = v->data_epoch,
-                                               .holder = v->holder,
-                                               .mark = v->mark,
-                                               .restored_mark = v->mark,
-                                               .until_us = s->latest_us + 1,
-                                               .vouches = v->vouches && (!is_behind || s->joint || v->anew),
-                                               .anew = v->anew && !is_behind && s->joint};
+    s->entries[granule] =
+        (struct grant_entry){.data_epoch = v->data_epoch,
+                             .holder = v->holder,
+                             .mark = v->mark,
+                             .restored_mark = v->mark,
+                             .until_us = s->latest_us + 1,
+                             .vouches = v->vouches && (!is_behind || s->joint || v->revouches),
+                             .revouches = v->revouches && !is_behind && s->joint};
     s->no_quorum_us = s->silent_until_us;
     note_change(s, &s->entries[granule]);
 }
@@ -132,7 +133,7 @@ struct voter_kept voter_keep(const struct voter_state *s, unsigned granule)
     return (struct voter_kept){.data_epoch = e->data_epoch,
                                .holder = e->holder,
                                .vouches = e->vouches,
-                               .anew = e->anew,
+                               .revouches = e->revouches,
                                .held = e->vouches && (e->held || e->until_us > e->before_us)};
 }
 
@@ -154,7 +155,7 @@ void voter_recall(struct voter_state *s, unsigned granule, const struct voter_ke
                                   .holder = kept->holder,
                                   .mark = next_mark(s),
                                   .vouches = kept->vouches,
-                                  .anew = kept->anew,
+                                  .revouches = kept->revouches,
                                   .held = kept->held};
         note_change(s, e);
     }
@@ -328,7 +329,7 @@ static void note_claim(const struct voter_state *s, struct grant_entry *e, bool 
     int64_t ended_us = e->until_us <= e->before_us ? 0 : e->until_us < now ? e->until_us : now;
 
     e->claim_us = is_standby ? now + CLAIM_LEASES * s->lease_us : 0;
-    e->former = (struct voter_former){e->data_epoch, e->holder, e->mark, ended_us, e->vouches, e->anew};
+    e->former = (struct voter_former){e->data_epoch, e->holder, e->mark, ended_us, e->vouches, e->revouches};
 }
 
 struct grant_reply voter_ask(struct voter_state *s, uint64_t asker, const struct grant_request *q,
@@ -347,9 +348,9 @@ struct grant_reply voter_ask(struct voter_state *s, uint64_t asker, const struct
     unchanged = e->holder == asker && e->mark != 0 && q->mark == e->mark;
     serves = q->serving && unchanged;
     if (order == 0 && e->holder == asker) {
-        s->is_dirty |= serves && !(s->joint ? e->anew : e->vouches);
+        s->is_dirty |= serves && !(s->joint ? e->revouches : e->vouches);
         e->vouches = e->vouches || serves;
-        e->anew = e->anew || (s->joint && serves);
+        e->revouches = e->revouches || (s->joint && serves);
         e->claim_us = q->serving || e->claim_us == 0 ? 0 : now + CLAIM_LEASES * s->lease_us;
     } else if (order <= 0 || !is_free(s, e, asker, q, now) ||
                (q->copied.number > 0 && e->vouches && !has_copies(e, q))) {
@@ -367,7 +368,7 @@ struct grant_reply voter_ask(struct voter_state *s, uint64_t asker, const struct
         else if (!data_epoch_continues(&e->data_epoch, &q->data_epoch))
             e->before_us = e->until_us;
         e->vouches = (e->vouches && same) || serves;
-        e->anew = (e->anew && same) || (s->joint && serves);
+        e->revouches = (e->revouches && same) || (s->joint && serves);
         e->data_epoch = q->data_epoch;
         e->holder = asker;
         e->mark = next_mark(s);
@@ -376,14 +377,14 @@ struct grant_reply voter_ask(struct voter_state *s, uint64_t asker, const struct
     e->until_us = now + s->lease_us;
     e->ceded_us = 0;
     e->held = false;
-    return (struct grant_reply){true, e->vouches, e->anew, e->data_epoch, e->mark, false};
+    return (struct grant_reply){true, e->vouches, e->revouches, e->data_epoch, e->mark, false};
 }
 
 /* A renewal does not say whether the node serves. So while the record is joint, the node must ask until the
- * voter vouches anew. */
+ * voter revouches. */
 static bool is_renewed(const struct voter_state *s, const struct grant_entry *e, uint64_t asker)
 {
-    return e->data_epoch.number > 0 && e->holder == asker && (s->joint ? e->anew : e->vouches) &&
+    return e->data_epoch.number > 0 && e->holder == asker && (s->joint ? e->revouches : e->vouches) &&
            e->until_us > e->before_us;
 }
 
@@ -441,7 +442,7 @@ void voter_withdraw(struct voter_state *s, uint64_t asker, unsigned granule,
                               .until_us = e->former.until_us,
                               .reserved_us = e->former.vouches ? now + s->lease_us / RESERVED_PART : 0,
                               .vouches = e->former.vouches,
-                              .anew = e->former.anew};
+                              .revouches = e->former.revouches};
     note_change(s, e);
 }
 
@@ -460,10 +461,10 @@ void voter_check(const struct voter_state *s)
     for (unsigned g = 0; g < s->granules; g++) {
         const struct grant_entry *e = &s->entries[g];
         if (e->data_epoch.number == 0) {
-            CHECK(e->holder == 0 && e->mark == 0 && e->until_us == 0 && !e->vouches && !e->anew);
+            CHECK(e->holder == 0 && e->mark == 0 && e->until_us == 0 && !e->vouches && !e->revouches);
             continue;
         }
-        CHECK(!e->anew || (e->vouches && s->joint));
+        CHECK(!e->revouches || (e->vouches && s->joint));
         /* The entry was made after the start of the voter, and after its time of silence. Or the voter has
          * recalled it. */
         CHECK(e->mark != 0 && e->change <= s->changes);

@@ -26,7 +26,7 @@
  * holder fences all standbys by raising its data epoch. While a standby waits for a grant to expire, nodes
  * without a replica do not get the granule. A standby with a stale replica gets nothing.
  * (6) The voters can change (voter_record.h). While the record is joint, a voter of the new set does not know
- * yet which nodes serve. So it vouches *anew* only after a node has served under the joint record. When the
+ * yet which nodes serve. So it *revouches* only after a node has served under the joint record. When the
  * next record comes, all other vouches end.
  * (7) If the whole cluster stops, a voter puts its entries into its save-file. After the next start, it holds
  * these granules for the nodes that have saved their items. Without a vote file, it uses the entries once.
@@ -98,7 +98,7 @@ struct grant_request {
 struct grant_reply {
     bool granted;
     bool vouches;                 /* no other node has served the granule since the asker did */
-    bool anew;                    /* the asker has also served it under the present, joint record of voters */
+    bool revouches;               /* the asker has also served it under the present, joint record of voters */
     struct data_epoch data_epoch; /* the granted epoch; after a refusal, the one that prevents the grant */
     uint64_t mark;                /* the mark of the granted entry */
     bool is_withheld; /* by rule (8) or (9). Send no answer, because a refusal makes a node drop its items */
@@ -109,7 +109,7 @@ struct voter_former {
     struct data_epoch data_epoch;
     uint64_t holder, mark;
     int64_t until_us; /* when its grant ended; 0: it was released */
-    bool vouches, anew;
+    bool vouches, revouches;
 };
 
 struct grant_entry {
@@ -123,7 +123,7 @@ struct grant_entry {
     int64_t before_us;
     int64_t reserved_us; /* until this time, only a node with a replica can become the holder */
     int64_t ceded_us;    /* until this time, the holder does not get the granule back; see rule (8) */
-    bool vouches, anew;
+    bool vouches, revouches;
     bool held; /* see voter_recall() */
     /* Not 0: the holder is a standby that has not reported that it serves. Its claim is open until then. */
     int64_t claim_us;
@@ -164,14 +164,14 @@ struct voter_state {
 struct vote {
     struct data_epoch data_epoch; /* number 0: no entry */
     uint64_t holder, mark;
-    bool vouches, anew;
+    bool vouches, revouches;
 };
 
 /* What a stopped voter keeps of an entry. */
 struct voter_kept {
     struct data_epoch data_epoch;
     uint64_t holder;
-    bool vouches, anew;
+    bool vouches, revouches;
     bool held; /* the holder has not released the granule, so it may have saved its items */
 };
 

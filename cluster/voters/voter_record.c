@@ -6,7 +6,7 @@
 
 /* ---- sets ------------------------------------------------------------- */
 
-bool voters_are_most(uint32_t set, uint32_t yes)
+bool voters_are_majority(uint32_t set, uint32_t yes)
 {
     yes &= set;
     for (uint32_t no = set & ~yes; no != 0; no &= no - 1)
@@ -16,7 +16,7 @@ bool voters_are_most(uint32_t set, uint32_t yes)
 
 bool voters_are_enough(const struct voter_sets *sets, uint32_t yes)
 {
-    return voters_are_most(sets->now, yes) && (sets->old == 0 || voters_are_most(sets->old, yes));
+    return voters_are_majority(sets->now, yes) && (sets->old == 0 || voters_are_majority(sets->old, yes));
 }
 
 struct voter_sets voters_sets(const struct voters_record *r)

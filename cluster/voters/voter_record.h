@@ -26,7 +26,7 @@ struct voter_sets {
     uint32_t old; /* 0: the record is not joint */
 };
 /* Returns true if these voters are a majority of one set. */
-bool voters_are_most(uint32_t set, uint32_t yes);
+bool voters_are_majority(uint32_t set, uint32_t yes);
 /* Returns true if these voters are enough for a decision: a majority of each set. */
 bool voters_are_enough(const struct voter_sets *, uint32_t yes);
 

@@ -11,7 +11,7 @@ static enum voter_status state_of(const struct cluster *c, unsigned voter, const
 
     if (voter_answers(&l->heard[voter], now, c->options.lease_us))
         return VOTER_STATUS_ANSWERS;
-    if (there != NULL && notes_disk_fails(c, there))
+    if (there != NULL && adverts_disk_fails(c, there))
         return VOTER_STATUS_DISK_FAILS;
     if (l->other_us[voter] > 0 && now - l->other_us[voter] < c->options.lease_us)
         return VOTER_STATUS_OTHER_LIST;
@@ -40,16 +40,16 @@ static unsigned vouching(const struct cluster *c)
     const struct leases *l = c->leases;
     int64_t now = cluster_now(c);
     uint32_t work = working(c);
-    unsigned least = (unsigned)__builtin_popcount(work);
+    unsigned fewest = (unsigned)__builtin_popcount(work);
 
     for (unsigned g = 0; g < granules_of(c); g++) {
         const struct serving_lease *lease = &c->granules[g].lease;
         uint32_t vouch = lease_runs(lease) ? work & serving_lease_vouched(&l->terms, lease, now) : work;
 
-        if (vouch != work && (unsigned)__builtin_popcount(vouch) < least)
-            least = (unsigned)__builtin_popcount(vouch);
+        if (vouch != work && (unsigned)__builtin_popcount(vouch) < fewest)
+            fewest = (unsigned)__builtin_popcount(vouch);
     }
-    return least;
+    return fewest;
 }
 
 /* Returns true if the voters that live would still be a majority after one more crash, but those that vouch
@@ -87,10 +87,10 @@ static void find_vouches(const struct cluster *c, int64_t until_us[VOTERS_MAX])
         if (!lease_has_items(lease) || lease_is_takeover(lease)) /* a pending claim is not in the manifest */
             continue;
         for (unsigned s = 0; s < l->terms.voters; s++) {
-            int64_t end_us = lease->words[s].vouches ? lease->words[s].asked_us + l->terms.span_us : 0;
+            int64_t end_us = lease->answers[s].vouches ? lease->answers[s].asked_us + l->terms.span_us : 0;
 
             if (end_us < until_us[s] &&
-                (lease->data_epoch.transfers == 0 || lease->words[s].said != SAID_NOTHING))
+                (lease->data_epoch.transfers == 0 || lease->answers[s].said != SAID_NOTHING))
                 until_us[s] = end_us;
         }
     }
@@ -141,12 +141,12 @@ bool cluster_manifest_counts(const struct cluster *c)
     for (unsigned s = 0; s < l->record.count; s++)
         vouch |= others & (uint32_t)(now < until_us[s]) << s;
     return voters_are_enough(&l->terms.sets, others) &&
-           voters_are_most(l->terms.sets.old != 0 ? l->terms.sets.old : l->terms.sets.now, vouch);
+           voters_are_majority(l->terms.sets.old != 0 ? l->terms.sets.old : l->terms.sets.now, vouch);
 }
 
 static enum cluster_binding binding_of(const struct cluster *c, const struct leases_others *others)
 {
-    if (!leases_kept(c))
+    if (!leases_are_used(c))
         return CLUSTER_UNASKED;
     if (c->leases->bound)
         return CLUSTER_BOUND;
@@ -158,7 +158,7 @@ static enum cluster_binding binding_of(const struct cluster *c, const struct lea
 }
 
 /* Voters know the disks of all nodes, and the other nodes know those of the voters. In a large cluster, a
- * node hears from a voter only now and then, so the last note counts however old it is. */
+ * node hears from a voter only now and then, so the last advert counts however old it is. */
 static void count_bad_disks(const struct cluster *c, struct cluster_voters *out)
 {
     struct voters_record voters = leases_record(c);
@@ -167,14 +167,14 @@ static void count_bad_disks(const struct cluster *c, struct cluster_voters *out)
     out->disks_bad = c->leases->disk != CLUSTER_DISK_WORKS;
     out->disks_failing = c->leases->disk == CLUSTER_DISK_FAILS;
     FOR_EACH_MEMBER (r, c->members) {
-        const struct voter_note *note = r->state <= MEMBER_SUSPECT ? notes_of(c, r) : NULL;
+        const struct voter_advert *advert = r->state <= MEMBER_SUSPECT ? adverts_of(c, r) : NULL;
 
-        if (note == NULL || !(note->flags & NODE_DISK_IS_BAD) || node_id_equals(&r->id, &c->self) ||
+        if (advert == NULL || !(advert->flags & NODE_DISK_IS_BAD) || node_id_equals(&r->id, &c->self) ||
             (!votes && voters_find(&voters, &r->id) == voters.count))
             continue;
         out->disks_bad++;
-        out->disks_failing += (note->flags & NODE_FORGETS) != 0;
-        if (out->bad_disk_at.port == 0 || (note->flags & NODE_FORGETS))
+        out->disks_failing += (advert->flags & NODE_FORGETS) != 0;
+        if (out->bad_disk_at.port == 0 || (advert->flags & NODE_FORGETS))
             out->bad_disk_at = r->address;
     }
 }
@@ -217,7 +217,7 @@ void cluster_voters(const struct cluster *c, struct cluster_voters *out)
         .binding = binding_of(c, &others), .without = others.without, .one = others.one};
     if (c->leases != NULL)
         count_bad_disks(c, out);
-    if (!leases_kept(c))
+    if (!leases_are_used(c))
         return;
     out->needed = c->left ? cluster_took_majority(c) : leading_is_stuck(c);
     out->voters = c->leases->record.count;

@@ -56,7 +56,7 @@ static void check_serving_lease(const struct grant_message *m)
         struct grant_item item = grant_message_item(m, i);
         struct grant_reply a = {.granted = item.flags & GRANT_FLAG_GRANTED,
                                 .vouches = item.flags & GRANT_FLAG_VOUCHES,
-                                .anew = item.flags & GRANT_FLAG_ANEW,
+                                .revouches = item.flags & GRANT_FLAG_REVOUCHES,
                                 .data_epoch = item.data_epoch,
                                 .mark = item.mark};
         struct serving_lease t = {0};

@@ -109,7 +109,7 @@ static bool serves(const struct game *g, const struct game_node *n)
 static void keep_marks(const struct game *g, struct game_node *n, const struct serving_lease *was)
 {
     for (unsigned s = 0; g->mistake == RENAME_MARKS && s < GAME_PLACES; s++)
-        n->serving_lease.words[s].mark = was->words[s].mark;
+        n->serving_lease.answers[s].mark = was->answers[s].mark;
 }
 
 /* Call this before the value changes. */
@@ -277,7 +277,7 @@ static bool begin_wrongly(const struct game *g, struct game_node *n)
     uint32_t vouching = 0;
 
     for (unsigned s = 0; s < GAME_PLACES; s++)
-        vouching |= (uint32_t)t->words[s].vouches << s;
+        vouching |= (uint32_t)t->answers[s].vouches << s;
     if (lease_runs(t) || !voters_are_enough(&n->terms.sets, vouching))
         return false;
     t->state = lease_is_takeover(t) ? LEASE_TAKEN_OVER : LEASE_SERVING;
@@ -303,7 +303,7 @@ static void hear(struct game *g, const struct letter *l, unsigned voter)
         began = serving_lease_renewed(&n->terms, t, voter, asked, now);
     } else if (g->mistake == LAPSE_UNSEEN && lease_runs(t) && said.granted &&
                data_epoch_compare(&t->data_epoch, &said.data_epoch) == 0 && now < asked + n->terms.span_us) {
-        t->words[voter] = (struct serving_lease_word){asked, said.mark, SAID_YES, said.vouches, said.anew};
+        t->answers[voter] = (struct lease_answer){asked, said.mark, SAID_YES, said.vouches, said.revouches};
         return;
     } else {
         began = serving_lease_answered(&n->terms, t, voter, asked, &said, now);
@@ -605,7 +605,7 @@ void game_asks(struct game *g, unsigned node, unsigned voter)
         l.kind = LETTER_RENEWAL;
         l.marks = voter_add_mark(0, serving_lease_mark(&n->terms, t, voter));
     } else if (g->mistake == LAPSE_UNSEEN) {
-        l.question = (struct grant_request){0, t->data_epoch, lease_runs(t), t->words[voter].mark, {0}};
+        l.question = (struct grant_request){0, t->data_epoch, lease_runs(t), t->answers[voter].mark, {0}};
     } else {
         l.question = serving_lease_question(&n->terms, t, 0, voter, l.asked_us);
         l.question.serving |= g->mistake == BRIDGE_SERVES && lease_runs(t);
@@ -880,7 +880,7 @@ void game_voter_gets(struct game *g, unsigned voter, unsigned record)
         voter_keep_vouches(&p->voter);
     if (g->mistake == OLD_VOUCHES) {
         p->entry.vouches = vouches;
-        p->entry.anew = vouches && p->voter.joint;
+        p->entry.revouches = vouches && p->voter.joint;
     }
     p->adopted_us = clock_now(g, &p->clock);
     voter_check(&p->voter);

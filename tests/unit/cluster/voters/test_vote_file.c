@@ -36,7 +36,7 @@ static void a_sector_is_read_as_it_was_written(void **state)
 
         assert_int_equal(data_epoch_compare(&a->data_epoch, &b->data_epoch), 0);
         assert_true(a->holder == b->holder && a->mark == b->mark && a->vouches == b->vouches &&
-                    a->anew == b->anew);
+                    a->revouches == b->revouches);
     }
 }
 

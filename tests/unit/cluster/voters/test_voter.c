@@ -354,23 +354,23 @@ static void items_are_served_again_if_most_vouch(void **state)
 
     (void)state;
     serving_lease_begin(&alice, &t);
-    items = t.items;
+    items = t.items_id;
     for (unsigned s = 0; s < 4; s++)
         hears(&alice, &t, s % 2); /* voter 2 is never asked */
-    assert_true(lease_runs(&t) && t.words[0].vouches && t.words[1].vouches);
+    assert_true(lease_runs(&t) && t.answers[0].vouches && t.answers[1].vouches);
     now += 2 * T;
     assert_false(hears(&alice, &t, 0));
     assert_false(hears(&alice, &t, 2));
     assert_false(lease_runs(&t)); /* a majority has granted it, but only one of them vouches */
     assert_true(hears(&alice, &t, 1));
     assert_int_equal(t.count, 2);
-    assert_int_equal(t.items, items);
+    assert_int_equal(t.items_id, items);
     /* If the granule comes back from another node, the data epoch continues, but the items that were kept
      * here are outdated. */
     given = serving_lease_give(&t);
     given.transfers++;
     assert_true(serving_lease_receive(&t, LEASE_ASKS_WITH_ITEMS, &given));
-    assert_int_not_equal(t.items, items);
+    assert_int_not_equal(t.items_id, items);
 }
 
 /* Voter 2 has granted a later data epoch to Bob. Bob was cut off, so he never served the granule. */
@@ -387,12 +387,12 @@ static void items_are_renamed_to_get_past_a_later_data_epoch(void **state)
     serving_lease_begin(&bob, &b);
     hears(&bob, &b, 2);
     hears(&alice, &t, 2);
-    assert_int_equal(t.words[2].said, SAID_PASSED);
+    assert_int_equal(t.answers[2].said, SAID_PASSED);
     assert_int_equal(serving_lease_advice(&alice, &t, now), SERVING_LEASE_RAISE_EPOCH);
-    items = t.items;
+    items = t.items_id;
     serving_lease_raise_epoch(&alice, &t);
     assert_int_equal(t.data_epoch.number, 8);
-    assert_true(lease_runs(&t) && t.count == 1 && t.items == items);
+    assert_true(lease_runs(&t) && t.count == 1 && t.items_id == items);
     assert_int_equal(serving_lease_vouched(&alice, &t, now), 0);
     /* Do not raise the data epoch again before a majority vouches. */
     assert_int_equal(serving_lease_advice(&alice, &t, now), SERVING_LEASE_GO_ON);
@@ -402,7 +402,7 @@ static void items_are_renamed_to_get_past_a_later_data_epoch(void **state)
     assert_int_equal(__builtin_popcount(serving_lease_vouched(&alice, &t, now)), 2);
     for (unsigned s = 0; s < 6; s++, now += T / 4)
         hears(&alice, &t, s % 3);
-    assert_false(t.words[2].vouches); /* Bob's grant was still valid */
+    assert_false(t.answers[2].vouches); /* Bob's grant was still valid */
     for (unsigned s = 0; s < 6; s++)
         hears(&alice, &t, s % 3);
     assert_int_equal(__builtin_popcount(serving_lease_vouched(&alice, &t, now)), 3);
@@ -440,23 +440,23 @@ static void answers_that_do_not_count(void **state)
     serving_lease_answered(&alice, &t, 0, now, &yes, now);
     released = serving_lease_release(&t);
     assert_int_equal(data_epoch_compare(&released, &yes.data_epoch), 0);
-    assert_int_equal(t.words[0].said, SAID_NOTHING);
+    assert_int_equal(t.answers[0].said, SAID_NOTHING);
     assert_false(
         serving_lease_answered(&alice, &t, 0, now, &yes, now)); /* an answer for the released data epoch */
-    assert_int_equal(t.words[0].said, SAID_NOTHING);
+    assert_int_equal(t.answers[0].said, SAID_NOTHING);
     yes.data_epoch = t.data_epoch;
     /* The grant has already expired. */
     assert_false(serving_lease_answered(&alice, &t, 0, now - alice.span_us, &yes, now));
-    assert_int_equal(t.words[0].said, SAID_NOTHING);
+    assert_int_equal(t.answers[0].said, SAID_NOTHING);
     serving_lease_answered(&alice, &t, 0, now, &yes, now);
     serving_lease_answered(&alice, &t, 0, now - 1, &no, now); /* overtaken by a later answer */
-    assert_int_equal(t.words[0].said, SAID_YES);
+    assert_int_equal(t.answers[0].said, SAID_YES);
     assert_true(serving_lease_answered(&alice, &t, 1, now, &yes, now));
     serving_lease_answered(&alice, &t, 0, now + 1, &no, now + 1);
     assert_false(lease_runs(&t));
     no.data_epoch = (struct data_epoch){3, BOB, 0};
     serving_lease_answered(&alice, &t, 1, now + 1, &no, now + 1);
-    assert_int_equal(t.words[1].said, SAID_PASSED);
+    assert_int_equal(t.answers[1].said, SAID_PASSED);
     serving_lease_begin(&alice, &t);
     assert_int_equal(t.data_epoch.number, 4);
 }

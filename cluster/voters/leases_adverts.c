@@ -1,4 +1,4 @@
-/* leases_notes.c - what the nodes tell each other about themselves as possible voters
+/* leases_adverts.c - the *adverts* in which nodes describe themselves as possible voters
  *
  * A voter asks the other nodes once in a second. Each answer also has the record of the sender, so this is a
  * second way by which every node gets the latest record. */
@@ -14,12 +14,12 @@ static bool forgets(const struct cluster *c)
     return c->hooks.remember == NULL || c->leases->disk == CLUSTER_DISK_FAILS;
 }
 
-bool notes_self_is_ready(const struct cluster *c)
+bool adverts_self_is_ready(const struct cluster *c)
 {
     const struct voter_state *voter = &c->leases->voter;
 
-    return leases_kept(c) && !forgets(c) && c->leases->saved > 0 && !c->draining && !c->left && c->learned &&
-           membership_find(c->members, &c->self, NULL)->probation == 0 && !sync_is_stuck(c) &&
+    return leases_are_used(c) && !forgets(c) && c->leases->saved > 0 && !c->draining && !c->left &&
+           c->learned && membership_find(c->members, &c->self, NULL)->probation == 0 && !sync_is_stuck(c) &&
            voter_hears(voter, voter->list, cluster_now(c)) == VOTER_HEARS;
 }
 
@@ -37,7 +37,7 @@ static unsigned own_flags(const struct cluster *c)
     bool stops = c->draining || c->left;
     bool needs_file = sync_is_needed(c) && !forgets(c) && c->leases->saved > 0 && !stops;
 
-    return (notes_self_is_ready(c) ? NODE_IS_READY : 0U) | (stops ? NODE_STOPS : 0U) |
+    return (adverts_self_is_ready(c) ? NODE_IS_READY : 0U) | (stops ? NODE_STOPS : 0U) |
            (forgets(c) ? NODE_FORGETS : 0U) |
            (c->leases->disk != CLUSTER_DISK_WORKS ? NODE_DISK_IS_BAD : 0U) |
            (needs_file ? NODE_NEEDS_VOTE_FILE : 0U) | (seeds_may_substitute(c) ? NODE_MAY_SUBSTITUTE : 0U);
@@ -54,13 +54,13 @@ static void tell(struct cluster *c, const struct address *to, bool asks)
     leases_say(c, to, &m);
 }
 
-void notes_tell_record(struct cluster *c, const struct address *to)
+void adverts_tell_record(struct cluster *c, const struct address *to)
 {
     if (c->leases->record.number > 0)
         tell(c, to, false);
 }
 
-void notes_tell_voters(struct cluster *c)
+void adverts_tell_voters(struct cluster *c)
 {
     for (unsigned s = 0; s < c->leases->record.count; s++) {
         struct address at = leases_voter_at(c, s);
@@ -70,15 +70,15 @@ void notes_tell_voters(struct cluster *c)
     }
 }
 
-void notes_tell_all(struct cluster *c)
+void adverts_tell_all(struct cluster *c)
 {
-    notes_tell_voters(c);
+    adverts_tell_voters(c);
     FOR_EACH_MEMBER (r, c->members)
         if (r->state <= MEMBER_SUSPECT && voters_find(&c->leases->record, &r->id) == c->leases->record.count)
             tell(c, &r->address, false);
 }
 
-void notes_ask(struct cluster *c)
+void adverts_ask(struct cluster *c)
 {
     struct leading *lead = &c->leases->leading;
     struct voters_record voters = leases_record(c);
@@ -88,7 +88,7 @@ void notes_ask(struct cluster *c)
         if (r->state > MEMBER_SUSPECT || node_id_equals(&r->id, &c->self))
             continue;
         place++;
-        if (voters_find(&voters, &r->id) < voters.count || notes_of(c, r) == NULL ||
+        if (voters_find(&voters, &r->id) < voters.count || adverts_of(c, r) == NULL ||
             (place > lead->polled && asked++ < POLLED) ||
             (voters.count != c->options.voter_count && seeds_include(c, &r->address)))
             tell(c, &r->address, true);
@@ -96,17 +96,17 @@ void notes_ask(struct cluster *c)
     lead->polled = place > lead->polled + POLLED ? lead->polled + POLLED : 0;
 }
 
-bool notes_heard_since(const struct cluster *c, const struct record *r, int64_t since_us)
+bool adverts_heard_since(const struct cluster *c, const struct record *r, int64_t since_us)
 {
-    const struct voter_note *note = notes_of(c, r);
+    const struct voter_advert *advert = adverts_of(c, r);
 
-    return node_id_equals(&r->id, &c->self) || (note != NULL && note->at_us >= since_us);
+    return node_id_equals(&r->id, &c->self) || (advert != NULL && advert->at_us >= since_us);
 }
 
-void notes_ask_unheard(struct cluster *c, int64_t since_us)
+void adverts_ask_unheard(struct cluster *c, int64_t since_us)
 {
     FOR_EACH_MEMBER (r, c->members)
-        if (r->state == MEMBER_ALIVE && !notes_heard_since(c, r, since_us))
+        if (r->state == MEMBER_ALIVE && !adverts_heard_since(c, r, since_us))
             tell(c, &r->address, true);
 }
 
@@ -121,14 +121,14 @@ static bool is_voter(const struct cluster *c)
 /* Without a majority of the voters, granules cannot reach their next holder. So if a whole cluster stops,
  * each voter waits until all others have said that they do not move any. Returns true if this is so, and if
  * this node does not move any either. */
-bool notes_all_rest(struct cluster *c, bool moves)
+bool adverts_all_rest(struct cluster *c, bool moves)
 {
     enum { AGAIN_US = 100 * 1000, SILENT_US = 20 * 1000 * 1000 };
     struct leases *l = c->leases;
     int64_t now = cluster_now(c);
     bool rest = true, asks;
 
-    if (!leases_rule(c) || !is_voter(c) || leases_lost_most(c))
+    if (!leases_rule(c) || !is_voter(c) || leases_lost_quorum(c))
         return !moves;
     if (moves) {
         l->rest_since_us = 0;
@@ -138,12 +138,12 @@ bool notes_all_rest(struct cluster *c, bool moves)
         l->rest_since_us = now;
     asks = now - l->rest_asked_us >= AGAIN_US;
     FOR_EACH_MEMBER (r, c->members) {
-        const struct voter_note *note = r->state <= MEMBER_SUSPECT ? notes_of(c, r) : NULL;
+        const struct voter_advert *advert = r->state <= MEMBER_SUSPECT ? adverts_of(c, r) : NULL;
 
         /* A node that has said nothing yet, or that stays silent, may be frozen. */
-        if (note == NULL || node_id_equals(&r->id, &c->self) ||
-            (note->at_us > l->rest_since_us && !(note->flags & NODE_MOVES)) ||
-            (now - note->at_us >= SILENT_US && now - l->rest_since_us >= SILENT_US))
+        if (advert == NULL || node_id_equals(&r->id, &c->self) ||
+            (advert->at_us > l->rest_since_us && !(advert->flags & NODE_MOVES)) ||
+            (now - advert->at_us >= SILENT_US && now - l->rest_since_us >= SILENT_US))
             continue;
         rest = false;
         if (asks)
@@ -154,59 +154,59 @@ bool notes_all_rest(struct cluster *c, bool moves)
     return rest;
 }
 
-/* ---- reading the notes ------------------------------------------------------- */
+/* ---- reading the adverts ------------------------------------------------------- */
 
-const struct voter_note *notes_of(const struct cluster *c, const struct record *r)
+const struct voter_advert *adverts_of(const struct cluster *c, const struct record *r)
 {
-    const struct voter_note *note = membership_note(c->members, &r->id);
+    const struct voter_advert *advert = membership_advert(c->members, &r->id);
 
-    return note->at_us > 0 && note->boots == r->incarnation >> 16 ? note : NULL;
+    return advert->at_us > 0 && advert->boots == r->incarnation >> 16 ? advert : NULL;
 }
 
-bool notes_say(const struct cluster *c, const struct record *r, uint8_t flag)
+bool adverts_say(const struct cluster *c, const struct record *r, uint8_t flag)
 {
-    const struct voter_note *note = notes_of(c, r);
+    const struct voter_advert *advert = adverts_of(c, r);
 
     if (node_id_equals(&r->id, &c->self))
         return own_flags(c) & flag;
-    return note != NULL && cluster_now(c) - note->at_us < FRESH_US && (note->flags & flag);
+    return advert != NULL && cluster_now(c) - advert->at_us < FRESH_US && (advert->flags & flag);
 }
 
-bool notes_disk_fails(const struct cluster *c, const struct record *r)
+bool adverts_disk_fails(const struct cluster *c, const struct record *r)
 {
-    return notes_say(c, r, NODE_DISK_IS_BAD) && notes_say(c, r, NODE_FORGETS);
+    return adverts_say(c, r, NODE_DISK_IS_BAD) && adverts_say(c, r, NODE_FORGETS);
 }
 
 /* A node that stops tells this to the voters first, and its weight of 0 arrives a moment later. */
-bool notes_others_stay(const struct cluster *c)
+bool adverts_others_stay(const struct cluster *c)
 {
     FOR_EACH_MEMBER (r, c->members)
-        if (r->state <= MEMBER_SUSPECT && r->weight > 0 && !notes_say(c, r, NODE_STOPS) &&
+        if (r->state <= MEMBER_SUSPECT && r->weight > 0 && !adverts_say(c, r, NODE_STOPS) &&
             !node_id_equals(&r->id, &c->self))
             return true;
     return false;
 }
 
-bool notes_are_complete(const struct cluster *c)
+bool adverts_are_complete(const struct cluster *c)
 {
     FOR_EACH_MEMBER (r, c->members)
-        if (r->state <= MEMBER_SUSPECT && !node_id_equals(&r->id, &c->self) && notes_of(c, r) == NULL)
+        if (r->state <= MEMBER_SUSPECT && !node_id_equals(&r->id, &c->self) && adverts_of(c, r) == NULL)
             return false;
     return true;
 }
 
-void notes_hear(struct cluster *c, const struct message_sender *from, const struct voter_message *m)
+void adverts_hear(struct cluster *c, const struct message_sender *from, const struct voter_message *m)
 {
-    struct voter_note *note = membership_note(c->members, &from->id);
+    struct voter_advert *advert = membership_advert(c->members, &from->id);
     const struct record *r = membership_find(c->members, &from->id, NULL);
 
-    if (note == NULL || r->state > MEMBER_SUSPECT) /* perhaps a node of another cluster */
+    if (advert == NULL || r->state > MEMBER_SUSPECT) /* perhaps a node of another cluster */
         return;
-    if ((m->flags & NODE_STOPS) && !(note->flags & NODE_STOPS))
+    if ((m->flags & NODE_STOPS) && !(advert->flags & NODE_STOPS))
         c->leases->leading.look_us = cluster_now(c); /* this may be a voter */
-    if (c->leases->record.number == 0 && (m->flags & ~note->flags & NODE_NEEDS_VOTE_FILE))
+    if (c->leases->record.number == 0 && (m->flags & ~advert->flags & NODE_NEEDS_VOTE_FILE))
         c->leases->leading.look_us = cluster_now(c);
-    *note = (struct voter_note){r->incarnation >> 16, m->list, cluster_now(c), m->flags, m->seeds};
+    *advert = (struct voter_advert){r->incarnation >> 16, m->list, cluster_now(c), m->flags, m->seeds};
     if (m->record.number > 0)
         leases_adopt(c, &m->record);
     if ((m->flags & NODE_ASKS) ||
