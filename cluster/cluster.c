@@ -48,11 +48,6 @@ int64_t cluster_jitter(const struct cluster *c, int64_t us)
     return us * 3 / 4 + (int64_t)(c->out.random(c->out.ctx) % (uint64_t)(us / 2 + 1));
 }
 
-static int64_t sooner(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
 void cluster_arm(struct cluster *c)
 {
     int64_t at = sooner(sooner(c->member_us, c->publish_us), sooner(spread_next_us(c), claims_next_us(c)));
@@ -304,7 +299,7 @@ static void publish(struct cluster *c)
     /* If this node has begun or ceased to need leases, only `items` may differ. The manifest depends on
      * it. */
     if (!update_losses(c) && view == c->state.view && same_sources &&
-        (c->state.items != NULL) == leases_rule(c)) {
+        (c->state.items != NULL) == cluster_is_bound(c)) {
         view_unpin(&view);
         claims_seen(c);
         return;
@@ -318,7 +313,7 @@ static void publish(struct cluster *c)
     c->counters.publications++;
     c->hooks.publish(c->hooks.owner, &c->state, cause, dirty && c->about_known ? &c->about : NULL);
     claims_seen(c);
-    leases_seen(c);
+    leases_soon(c);
 }
 
 bool cluster_settled(struct cluster *c)
@@ -564,9 +559,6 @@ static bool make_room(struct cluster *c)
     unsigned granules = c->options.rules.granules;
 
     return (c->table = holders_new(granules)) != NULL && (c->news = rumours_new()) != NULL &&
-           (c->holders = calloc(granules, sizeof *c->holders)) != NULL &&
-           (c->source = calloc(granules, sizeof *c->source)) != NULL &&
-           (c->next_source = calloc(granules, sizeof *c->next_source)) != NULL &&
            (c->granules = calloc(granules, sizeof *c->granules)) != NULL;
 }
 
@@ -620,9 +612,6 @@ void cluster_free(struct cluster **c)
     holders_free(&(*c)->table);
     rumours_free(&(*c)->news);
     free((*c)->parts);
-    free((*c)->holders);
-    free((*c)->source);
-    free((*c)->next_source);
     free((*c)->granules);
     leases_free(*c);
     free(*c);

@@ -221,6 +221,9 @@ unsigned cluster_awaited_granules(const struct cluster *);
 /* Reports that this node has flushed a database. */
 void cluster_flushed(struct cluster *);
 
+/* Returns false if cluster_manifest() and cluster_is_recovering() have the same results as at the last call,
+ * and nothing new waits for cluster_on_manifest_acked(). Call it between events, and not from a hook. */
+bool cluster_take_changes(struct cluster *);
 /* Computes the manifest, which has an entry for each granule. */
 void cluster_manifest(const struct cluster *, struct manifest_entry *manifest);
 /* Reports that all in-sync standbys have that manifest. Nothing may have changed since it was computed. */
@@ -309,6 +312,7 @@ bool cluster_has_quorum(const struct cluster *);
 /* Returns true if this node is the holder of some granule, but reaches no majority of the voters. It may have
  * lost them before its first lease. */
 bool cluster_is_stranded(const struct cluster *);
+/* Returns true if this node needs leases to serve. It does not need them while some node serves without. */
 bool cluster_is_bound(const struct cluster *);
 
 const struct cluster_counters *cluster_counters(const struct cluster *);

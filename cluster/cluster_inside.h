@@ -35,8 +35,8 @@ struct cluster {
     struct cluster_state state;
     struct view_member *parts; /* the members of the next view, sorted by id */
     uint32_t parts_room;
-    uint16_t *holders; /* the holders in the next view, for each granule */
-    uint16_t *source, *next_source;
+    uint16_t holders[GRANULES_MAX]; /* the holders in the next view, for each granule */
+    uint16_t source[GRANULES_MAX], next_source[GRANULES_MAX];
     uint64_t epoch;
     /* The reason for the next view. While `dirty` is set, this node sends no table entries. Otherwise, other
      * nodes would follow them before this node does. */
@@ -76,6 +76,11 @@ struct cluster {
 static inline unsigned granules_of(const struct cluster *c)
 {
     return c->options.rules.granules;
+}
+
+static inline int64_t sooner(int64_t a, int64_t b)
+{
+    return a < b ? a : b;
 }
 
 /* ---- cluster.c ---- */
@@ -136,8 +141,6 @@ void claims_insist(struct cluster *);
 void claims_told(struct cluster *, unsigned granule, const struct held *was);
 /* Returns true if granules with their items are on the way to or from this node. */
 bool claims_are_open(const struct cluster *);
-/* The holder has said that it keeps the granule. */
-void claims_refused(struct cluster *, unsigned granule);
 void claims_message(struct cluster *, const struct message_sender *, const struct holder_message *);
 /* Calls failover_follow() for each granule, and fills `next_source`. */
 void claims_sources(struct cluster *, const struct view *);
@@ -169,16 +172,12 @@ void leases_drain(struct cluster *);
 void leases_saw(struct cluster *, const struct message_sender *, const struct vitals *theirs);
 /* Returns the value of `voters` in the vitals of this node (message.h). */
 uint32_t leases_vitals(const struct cluster *);
-/* Returns true if this node needs leases to serve. It does not need them while some node serves without. */
-bool leases_rule(const struct cluster *);
-/* Returns true if a majority of the voters answers, or if this node needs no leases. Otherwise, this node
- * claims no granules from other nodes. */
-bool leases_reach_most(const struct cluster *);
 /* Returns true if no majority has answered for a while. */
 bool leases_lost_quorum(const struct cluster *);
 /* Returns true if this node may serve the granule, provided that it is the holder. */
 bool leases_allow(const struct cluster *, unsigned granule);
-/* Like leases_allow() while leases rule, but reads the clock. After a pause, messages come before timers. */
+/* Like leases_allow() if this node needs leases, but reads the clock. After a pause, messages come before
+ * timers. */
 bool leases_allow_now(const struct cluster *, unsigned granule);
 /* Returns true if the granule can be given away now. If not, this will soon be possible, and the other node
  * will repeat its claim. */
@@ -220,8 +219,8 @@ void leases_given(struct cluster *, unsigned granule);
 bool adverts_all_rest(struct cluster *, bool moves);
 /* Returns false if the packet is not a valid message from or to a voter. */
 bool leases_message(struct cluster *, const struct message_sender *, struct slice packet);
-/* Called after each new view. */
-void leases_seen(struct cluster *);
+/* Starts the next round of questions in a moment. */
+void leases_soon(struct cluster *);
 void leases_decide(struct cluster *, int64_t now_us);
 int64_t leases_next_us(const struct cluster *);
 void leases_check(const struct cluster *);

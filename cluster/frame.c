@@ -67,21 +67,6 @@ void frames_free(struct frames **f)
     *f = NULL;
 }
 
-static void put_number(uint8_t *to, uint64_t value, int bytes)
-{
-    for (int i = 0; i < bytes; i++)
-        to[i] = (uint8_t)(value >> (8 * (bytes - 1 - i)));
-}
-
-static uint64_t get_number(const uint8_t *from, int bytes)
-{
-    uint64_t value = 0;
-
-    for (int i = 0; i < bytes; i++)
-        value = value << 8 | from[i];
-    return value;
-}
-
 /* Writes the data that the tag protects without encrypting it. A part of it is not even sent. */
 static size_t write_along(const struct frames *f, const uint8_t *header, const struct frame_stream *s,
                           bool from_opener, uint64_t number, uint8_t along[ALONG])
@@ -90,13 +75,13 @@ static size_t write_along(const struct frames *f, const uint8_t *header, const s
 
     memcpy(along, header, HEADER);
     memcpy(along + HEADER, f->identity.id, 16);
-    put_number(along + HEADER + 16, f->identity.generation, 4);
+    big_endian_put(along + HEADER + 16, f->identity.generation, 4);
     *to++ = s != NULL;
     if (s == NULL)
         return ALONG - STREAM_PART;
     memcpy(to, s->challenge, CHALLENGE_BYTES);
     to[CHALLENGE_BYTES] = from_opener;
-    put_number(to + CHALLENGE_BYTES + 1, number, 8);
+    big_endian_put(to + CHALLENGE_BYTES + 1, number, 8);
     return ALONG;
 }
 
@@ -118,10 +103,10 @@ static size_t seal(struct frames *f, struct frame_stream *s, struct slice conten
     if (key == NULL)
         return 0;
     out[0] = FRAME_VERSION;
-    put_number(out + AT_KEY, key_id, 4);
+    big_endian_put(out + AT_KEY, key_id, 4);
     memcpy(out + AT_SENDER, f->self.bytes, NODE_ID_BYTES);
     memcpy(out + AT_SALT, f->salt, 8);
-    put_number(out + AT_COUNTER, ++f->counter, 8);
+    big_endian_put(out + AT_COUNTER, ++f->counter, 8);
     len = write_along(f, out, s, s != NULL && s->opener, s != NULL ? s->sent++ : 0, along);
     write_nonce(out, nonce);
     crypto_aead_xchacha20poly1305_ietf_encrypt(out + HEADER, &sealed, content.data, content.len, along, len,
@@ -142,7 +127,7 @@ static enum frame_verdict open_sealed(struct frames *f, const struct frame_strea
         return FRAME_SHORT;
     if (frame.data[0] != FRAME_VERSION)
         return FRAME_OTHER_VERSION;
-    if ((key = keyring_find(f->ring, (uint32_t)get_number(frame.data + AT_KEY, 4))) == NULL)
+    if ((key = keyring_find(f->ring, (uint32_t)big_endian_get(frame.data + AT_KEY, 4))) == NULL)
         return FRAME_UNKNOWN_KEY;
     along_len = write_along(f, frame.data, s, s != NULL && !s->opener, s != NULL ? s->received : 0, along);
     write_nonce(frame.data, nonce);
@@ -164,7 +149,7 @@ static struct sender *sender_of(struct frames *f, const struct node_id *id)
     struct sender *set, *oldest;
 
     crypto_shorthash(hash, id->bytes, sizeof id->bytes, f->hash_key);
-    set = oldest = &f->senders[(get_number(hash, 4) & (f->sets - 1)) * WAYS];
+    set = oldest = &f->senders[(big_endian_get(hash, 4) & (f->sets - 1)) * WAYS];
     for (int i = 0; i < WAYS; i++) {
         if (set[i].highest != 0 && node_id_equals(&set[i].id, id))
             return &set[i];
@@ -203,7 +188,7 @@ enum frame_verdict frame_open(struct frames *f, struct slice frame, uint8_t *out
 {
     enum frame_verdict verdict = open_sealed(f, NULL, frame, out, len, sender);
 
-    if (verdict == FRAME_GOOD && !is_fresh(sender_of(f, sender), get_number(frame.data + AT_COUNTER, 8)))
+    if (verdict == FRAME_GOOD && !is_fresh(sender_of(f, sender), big_endian_get(frame.data + AT_COUNTER, 8)))
         return FRAME_REPLAYED;
     return verdict;
 }

@@ -85,4 +85,20 @@ static inline uint64_t number_get(const uint8_t *from, unsigned bytes)
     return le64toh(value);
 }
 
+/* The same in network byte order. */
+static inline uint8_t *big_endian_put(uint8_t *to, uint64_t value, size_t bytes)
+{
+    while (bytes-- > 0)
+        *to++ = (uint8_t)(value >> 8 * bytes);
+    return to;
+}
+static inline uint64_t big_endian_get(const uint8_t *from, size_t bytes)
+{
+    uint64_t value = 0;
+
+    while (bytes-- > 0)
+        value = value << 8 | *from++;
+    return value;
+}
+
 #endif

@@ -15,7 +15,7 @@
 /* A voter that has not answered for so many times of a lease has probably gone. */
 enum { LOST_LEASES = 5 };
 
-bool leases_rule(const struct cluster *c)
+bool cluster_is_bound(const struct cluster *c)
 {
     return leases_are_used(c) && c->leases->bound;
 }
@@ -39,16 +39,6 @@ struct leases_others leases_others(const struct cluster *c)
 bool cluster_hears_voters(const struct cluster *c)
 {
     return leases_are_used(c) && voters_are_enough(&c->leases->terms.sets, leases_answering(c));
-}
-
-bool cluster_heard_voters_since(const struct cluster *c, int64_t at_us)
-{
-    return leases_are_used(c) && leases_quorum_answered(c, at_us);
-}
-
-bool cluster_has_quorum(const struct cluster *c)
-{
-    return leases_reach_most(c);
 }
 
 /* Returns true if the leases will continue without a gap: a majority of the voters has answered for so long
@@ -134,20 +124,20 @@ bool leases_lost_quorum(const struct cluster *c)
 {
     uint32_t voters = 0;
 
-    if (!leases_rule(c))
+    if (!cluster_is_bound(c))
         return false;
     for (unsigned s = 0; s < c->leases->record.count; s++)
         voters |=
             (uint32_t)voter_answers(&c->leases->heard[s], cluster_now(c), LOST_LEASES * c->options.lease_us)
             << s;
-    return !voters_are_enough(&c->leases->terms.sets, voters) && !leases_reach_most(c);
+    return !voters_are_enough(&c->leases->terms.sets, voters) && !cluster_has_quorum(c);
 }
 
 /* If the voters have just changed, the new ones may not have answered yet. */
-bool leases_reach_most(const struct cluster *c)
+bool cluster_has_quorum(const struct cluster *c)
 {
-    int64_t adopted_us = leases_rule(c) ? c->leases->terms.adopted_us : 0;
+    int64_t adopted_us = cluster_is_bound(c) ? c->leases->terms.adopted_us : 0;
 
-    return !leases_rule(c) || cluster_hears_voters(c) ||
+    return !cluster_is_bound(c) || cluster_hears_voters(c) ||
            (adopted_us > 0 && cluster_now(c) - adopted_us < c->options.lease_us);
 }

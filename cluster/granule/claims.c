@@ -51,7 +51,7 @@ bool claims_take(struct cluster *c, const struct view *view)
     int64_t now = cluster_now(c);
     bool calm = cluster_is_calm(c, now), taken = false;
 
-    if (self == NOBODY || !c->learned || leases_rule(c))
+    if (self == NOBODY || !c->learned || cluster_is_bound(c))
         return false;
     /* If several nodes start at the same time, each may believe that it is the owner, because it does not
      * know the others yet. So wait until the owners have been the same for a while. */
@@ -105,7 +105,7 @@ static void insist(struct cluster *c, unsigned g)
 
 void claims_insist(struct cluster *c)
 {
-    if (leases_rule(c))
+    if (cluster_is_bound(c))
         return;
     for (unsigned g = 0; g < granules_of(c); g++) {
         if (cluster_is_self(c, &holders_at(c->table, g)->holder))
@@ -124,7 +124,7 @@ void claims_told(struct cluster *c, unsigned g, const struct held *was)
     /* This entry comes from a node that was dead for this side of a partition. Its messages arrive again,
      * but its return is not known yet. With a lease, this node can be certain that no other node serves the
      * granule. */
-    if (cluster_is_self(c, &was->holder) && (leases_rule(c) ? leases_allow_now(c, g) : wrong)) {
+    if (cluster_is_self(c, &was->holder) && (cluster_is_bound(c) ? leases_allow_now(c, g) : wrong)) {
         insist(c, g);
         loss_announce(c, g); /* the other entry has replaced the count */
         return;
@@ -150,11 +150,6 @@ void claims_told(struct cluster *c, unsigned g, const struct held *was)
     } else {
         cluster_changed(c, CLUSTER_TOLD, &is->holder.id);
     }
-}
-
-void claims_refused(struct cluster *c, unsigned g)
-{
-    c->granules[g].is_claimed = false;
 }
 
 /* Returns true if this node should claim the granule from its holder. */
@@ -440,7 +435,7 @@ static bool awaits_failover(const struct cluster *c)
 {
     const struct view *view = c->state.view;
 
-    for (unsigned g = 0; leases_rule(c) && !standbys_exist(c) && g < granules_of(c); g++) {
+    for (unsigned g = 0; cluster_is_bound(c) && !standbys_exist(c) && g < granules_of(c); g++) {
         if (view->owner[g] == c->state.self && view->holder[g] == NOBODY &&
             cluster_life(c, &holders_at(c->table, g)->holder) == HOLDER_DEAD)
             return true;
@@ -515,7 +510,7 @@ static bool holds_something(const struct cluster *c)
 
 bool cluster_is_stranded(const struct cluster *c)
 {
-    return !leases_reach_most(c) && holds_something(c);
+    return !cluster_has_quorum(c) && holds_something(c);
 }
 
 static void drain_decide(struct cluster *c)
@@ -537,7 +532,7 @@ void claims_decide(struct cluster *c, int64_t now)
         c->claimed_us = now;
         /* If this node needs leases, the holder must know that before it gives granules away. */
         leases_bind(c);
-        if (leases_reach_most(c) && !fence_is_deferred(c))
+        if (cluster_has_quorum(c) && !fence_is_deferred(c))
             send_claims(c);
         cluster_changed(c, CLUSTER_MEMBERS, NULL); /* granules without a holder may now be taken */
         arm_claims(c);
@@ -570,7 +565,5 @@ void claims_tell(struct cluster *c)
 
 int64_t claims_next_us(const struct cluster *c)
 {
-    int64_t at = c->claim_us < c->given_us ? c->claim_us : c->given_us;
-
-    return at < c->retry_us ? at : c->retry_us;
+    return sooner(sooner(c->claim_us, c->given_us), c->retry_us);
 }

@@ -35,7 +35,7 @@ static int64_t offer_deadline_us(const struct cluster *c, const struct granule *
 
 static bool have_passed(const struct cluster *c, int64_t since_us, int quarters)
 {
-    return cluster_now(c) - since_us >= c->options.lease_us / 4 * quarters;
+    return cluster_now(c) >= after(c, since_us, quarters);
 }
 
 static bool waits(struct cluster *c, unsigned g, enum wait_reason reason, int64_t until_us)
@@ -185,8 +185,7 @@ bool failover_receive(struct cluster *c, unsigned g, const struct data_epoch *tr
     struct serving_lease *lease = &c->granules[g].lease;
 
     if (serving_lease_receive(lease, LEASE_ASKS_WITH_ITEMS, transfer)) {
-        if (c->leases->has_standbys)
-            c->granules[g].failover.transfer = *transfer;
+        c->granules[g].failover.transfer = *transfer;
         return true;
     }
     if (!standbys_exist(c) || lease_runs(lease) || c->granules[g].pull == PULL_NONE ||
@@ -216,7 +215,7 @@ void failover_review(struct cluster *c, unsigned g, enum serving_lease_advice ad
     struct claim *claim = &failover->claim;
 
     CHECK(lease->state == LEASE_ASKS_WITH_REPLICA); /* after a withdrawal, the voters vouch for the holder */
-    if (!leases_reach_most(c))
+    if (!cluster_has_quorum(c))
         claim->since_us = cluster_now(c);
     if (advice == SERVING_LEASE_GO_ON && waits(c, g, WAIT_TAKEOVER, after(c, claim->since_us, CLAIM_LASTS)))
         return;
@@ -497,8 +496,8 @@ bool failover_round(struct cluster *c)
     for (unsigned g = 0; g < granules_of(c); g++) {
         struct failover *failover = &c->granules[g].failover;
 
-        if (holder_equals(&failover->stale_donor,
-                          &holders_at(c->table, g)->holder)) /* it has new items now */
+        /* If it is the holder again, it has new items. */
+        if (holder_equals(&failover->stale_donor, &holders_at(c->table, g)->holder))
             failover->stale_donor = no_holder;
         c->leases->awaited += note_absence(c, g);
         follow_promotion(c, g);

@@ -72,8 +72,7 @@ bool leases_new(struct cluster *c)
     l->terms.self = name_of_process(c);
     l->terms.span_us = serving_lease_span(o->lease_us);
     l->has_standbys = c->hooks.manifest_entry != NULL;
-    return (l->until_us = calloc(granules, sizeof *l->until_us)) != NULL &&
-           (l->items_id = calloc(granules, sizeof *l->items_id)) != NULL;
+    return true;
 }
 
 void leases_free(struct cluster *c)
@@ -84,8 +83,6 @@ void leases_free(struct cluster *c)
         return;
     free(l->entries);
     free(l->sync.deferred);
-    free(l->until_us);
-    free(l->items_id);
     free(l->kept);
     free(l);
     c->leases = NULL;
@@ -115,10 +112,8 @@ void leases_start(struct cluster *c)
 
 void leases_soon(struct cluster *c)
 {
-    int64_t at = cluster_now(c) + SOON_US;
-
-    if (at < c->leases->round_us)
-        c->leases->round_us = at;
+    if (leases_are_used(c))
+        c->leases->round_us = sooner(c->leases->round_us, cluster_now(c) + SOON_US);
 }
 
 void leases_now(struct cluster *c)
@@ -183,12 +178,12 @@ void leases_look(struct cluster *c)
 
 bool standbys_exist(const struct cluster *c)
 {
-    return leases_rule(c) && c->leases->has_standbys;
+    return cluster_is_bound(c) && c->leases->has_standbys;
 }
 
 bool leases_allow(const struct cluster *c, unsigned granule)
 {
-    return !leases_rule(c) || lease_runs(&c->granules[granule].lease);
+    return !cluster_is_bound(c) || lease_runs(&c->granules[granule].lease);
 }
 
 bool leases_allow_now(const struct cluster *c, unsigned granule)
@@ -198,7 +193,7 @@ bool leases_allow_now(const struct cluster *c, unsigned granule)
 
 const uint32_t *leases_items(struct cluster *c)
 {
-    if (!leases_rule(c))
+    if (!cluster_is_bound(c))
         return NULL;
     for (unsigned g = 0; g < granules_of(c); g++)
         c->leases->items_id[g] = c->granules[g].lease.items_id;
@@ -220,7 +215,7 @@ bool leases_need_us(struct cluster *c)
     const struct voter_sets *sets;
     uint32_t settled = 0, others = 0, staying = 0;
 
-    if (!leases_rule(c))
+    if (!cluster_is_bound(c))
         return false;
     sets = &c->leases->terms.sets;
     for (unsigned s = 0; s < c->leases->record.count; s++) {
@@ -426,20 +421,11 @@ void leases_decide(struct cluster *c, int64_t now)
     leases_look(c);
 }
 
-void leases_seen(struct cluster *c)
-{
-    if (leases_are_used(c))
-        leases_soon(c);
-}
-
 int64_t leases_next_us(const struct cluster *c)
 {
-    int64_t at;
-
     if (!leases_are_used(c) || !c->started)
         return NEVER_US;
-    at = c->leases->round_us < c->leases->end_us ? c->leases->round_us : c->leases->end_us;
-    return at < leading_next_us(c) ? at : leading_next_us(c);
+    return sooner(sooner(c->leases->round_us, c->leases->end_us), leading_next_us(c));
 }
 
 /* ---- received messages ---------------------------------------------------- */

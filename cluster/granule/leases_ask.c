@@ -20,10 +20,12 @@ uint32_t leases_answering(const struct cluster *c)
     return voters;
 }
 
-bool leases_quorum_answered(const struct cluster *c, int64_t asked_us)
+bool cluster_heard_voters_since(const struct cluster *c, int64_t asked_us)
 {
     uint32_t voters = 0;
 
+    if (!leases_are_used(c))
+        return false;
     for (unsigned s = 0; s < c->leases->record.count; s++)
         voters |= (uint32_t)(c->leases->heard[s].last_us > 0 && c->leases->heard[s].last_us >= asked_us) << s;
     return voters_are_enough(&c->leases->terms.sets, voters);
@@ -49,10 +51,10 @@ static enum turn whose_turn(const struct cluster *c)
 {
     int64_t quarter = c->options.lease_us / 4;
 
-    if (!leases_rule(c) || !c->leases->has_heard_quorum)
+    if (!cluster_is_bound(c) || !c->leases->has_heard_quorum)
         return TURN_ALL;
-    if (!leases_quorum_answered(c, cluster_now(c) - 3 * quarter) ||
-        !leases_quorum_answered(c, c->leases->raise_us))
+    if (!cluster_heard_voters_since(c, cluster_now(c) - 3 * quarter) ||
+        !cluster_heard_voters_since(c, c->leases->raise_us))
         return TURN_NOBODY;
     return !quorum_answers_for(c, quarter)       ? TURN_HOLDERS
            : !quorum_answers_for(c, 2 * quarter) ? TURN_STANDBYS
@@ -105,9 +107,9 @@ void leases_hear(struct cluster *c, unsigned voter, const struct grant_message *
     }
     if (!voter_answers(&l->heard[voter], now, c->options.lease_us))
         leases_soon(c); /* this node has not asked the voter for any granule yet */
-    raise_waits = l->raise_us != 0 && !leases_quorum_answered(c, l->raise_us);
+    raise_waits = l->raise_us != 0 && !cluster_heard_voters_since(c, l->raise_us);
     voter_heard(&l->heard[voter], r != NULL ? r->incarnation >> 16 : 0, m->asked_us, c->options.lease_us);
-    if (raise_waits && leases_quorum_answered(c, l->raise_us))
+    if (raise_waits && cluster_heard_voters_since(c, l->raise_us))
         leases_now(c);
     l->knows_vouches = false;
     if (m->type == GRANT_RENEWED && m->marks == 0 && marks_of(c, voter) != 0) {

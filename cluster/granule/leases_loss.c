@@ -28,7 +28,7 @@ void loss_give_up_on(struct cluster *c, unsigned g, const struct holder *process
 {
     if (!has_failed(c, process))
         return;
-    if (leases_rule(c))
+    if (cluster_is_bound(c))
         loss_expect(c, g);
     else
         (void)is_reported(c, g, true);
@@ -49,10 +49,9 @@ void loss_confirm(struct cluster *c, unsigned g)
 void loss_announce(struct cluster *c, unsigned g)
 {
     struct held held = *holders_at(c->table, g);
-    struct holder self = cluster_self(c);
 
-    if (!leases_rule(c) || !c->granules[g].loss.is_counted ||
-        c->granules[g].loss.items_id != c->granules[g].lease.items_id || !holder_equals(&held.holder, &self))
+    if (!cluster_is_bound(c) || !c->granules[g].loss.is_counted ||
+        c->granules[g].loss.items_id != c->granules[g].lease.items_id || !cluster_is_self(c, &held.holder))
         return;
     held.version = holders_after_loss(held.version);
     if (!holders_merge(c->table, g, &held))

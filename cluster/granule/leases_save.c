@@ -39,29 +39,22 @@ void leases_leave(struct cluster *c)
 {
     struct leases *l = c->leases;
 
-    if (!leases_rule(c))
+    if (!cluster_is_bound(c))
         return;
     l->took_majority = leading_is_needed(c);
     l->may_have_taken_majority = leading_may_be_needed(c);
     /* Without a majority, this node leaves at once. So it may not have heard yet that the others stop, too.
      */
     l->will_save = c->hooks.saves != NULL && c->hooks.saves(c->hooks.owner) &&
-                   (!adverts_others_stay(c) || !leases_reach_most(c));
+                   (!adverts_others_stay(c) || !cluster_has_quorum(c));
     for (unsigned g = 0; l->will_save && g < granules_of(c); g++)
         if (!has_valid_items(c, g))
             serving_lease_drop(&c->granules[g].lease);
 }
 
-/* Returns which of the voters in cluster-seeds this node is, by its address. If it is none, or if the address
- * of that seed is not known yet, returns their number. */
 static unsigned place_of(const struct cluster *c)
 {
-    const struct address *self = &membership_find(c->members, &c->self, NULL)->address;
-    unsigned voter = 0;
-
-    while (voter < c->options.voter_count && !address_equals(&c->options.voters[voter], self))
-        voter++;
-    return voter;
+    return seeds_find(c, &membership_find(c->members, &c->self, NULL)->address);
 }
 
 size_t cluster_kept_bytes(unsigned granules)
@@ -71,7 +64,7 @@ size_t cluster_kept_bytes(unsigned granules)
 
 bool cluster_will_save(const struct cluster *c)
 {
-    return leases_rule(c) && c->left && c->leases->will_save;
+    return cluster_is_bound(c) && c->left && c->leases->will_save;
 }
 
 struct cluster_kept *cluster_keep(struct cluster *c)
@@ -104,7 +97,7 @@ void cluster_recall(struct cluster *c, struct cluster_kept *kept, uint32_t *item
 
     CHECK(!c->started);
     memset(items, 0, granules_of(c) * sizeof *items);
-    if (!leases_rule(c) || kept->granules != granules_of(c)) {
+    if (!cluster_is_bound(c) || kept->granules != granules_of(c)) {
         free(kept);
         return;
     }

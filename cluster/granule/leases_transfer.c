@@ -32,15 +32,13 @@ void leases_given(struct cluster *c, unsigned g)
 const struct holder *leases_donor(const struct cluster *c, unsigned g)
 {
     const struct held *held = holders_at(c->table, g);
-    struct holder self;
     struct vitals vitals;
 
     if (c->granules[g].lease.state != LEASE_IDLE)
         return &no_holder;
     if (c->leases->bound || c->granules[g].pull != PULL_NONE)
         return &c->granules[g].source;
-    self = cluster_self(c);
-    if (!holder_equals(&held->holder, &self) || holder_equals(&held->source, &self) ||
+    if (!cluster_is_self(c, &held->holder) || cluster_is_self(c, &held->source) ||
         cluster_life(c, &held->source) != HOLDER_LIVES ||
         membership_find(c->members, &held->source.id, &vitals) == NULL || vitals.voters == 0)
         return &no_holder;

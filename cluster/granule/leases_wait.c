@@ -38,8 +38,8 @@ static void note_outage(struct cluster *c, int64_t now)
 {
     struct quorum_outage *outage = &c->leases->outage;
 
-    outage->had_quorum |= leases_quorum_answered(c, c->leases->terms.adopted_us + 1);
-    if (outage->had_quorum && !leases_reach_most(c))
+    outage->had_quorum |= cluster_heard_voters_since(c, c->leases->terms.adopted_us + 1);
+    if (outage->had_quorum && !cluster_has_quorum(c))
         outage->until_us = now;
     else if (outage_is_recent(c) && now >= roll_call_us(c))
         adverts_ask_unheard(c, roll_call_us(c));
@@ -51,7 +51,7 @@ void wait_note_quorum(struct cluster *c, int64_t now)
     struct leases *l = c->leases;
 
     note_outage(c, now);
-    l->has_quorum = leases_quorum_answered(c, now - c->options.lease_us / 4 * 3);
+    l->has_quorum = cluster_heard_voters_since(c, now - c->options.lease_us / 4 * 3);
     if (!l->has_quorum && now - c->members_us < max_wait_us(c) && now > l->voter.no_quorum_us)
         l->voter.no_quorum_us = now;
 }

@@ -115,7 +115,7 @@ static bool may_raise_epochs(const struct cluster *c)
     }
     while (g < granules_of(c) && !lease_runs(&c->granules[g].lease))
         g++;
-    return g == granules_of(c) || (leases_quorum_answered(c, l->raise_us) &&
+    return g == granules_of(c) || (cluster_heard_voters_since(c, l->raise_us) &&
                                    (!c->draining || voters_are_enough(&l->terms.sets, alive)));
 }
 

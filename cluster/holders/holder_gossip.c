@@ -46,8 +46,7 @@ static void session_new(struct cluster *c, uint64_t stream, enum table_session_k
 
     CHECK(c->session_count <= TABLE_SESSIONS_MAX);
     *s = (struct table_session){stream, kind, cluster_now(c) + life};
-    if (s->until_us < c->session_us)
-        c->session_us = s->until_us;
+    c->session_us = sooner(c->session_us, s->until_us);
 }
 
 static void session_close(struct cluster *c, struct table_session *s)
@@ -174,7 +173,7 @@ static void take_entries(struct cluster *c, const struct message_sender *from, c
         unsigned g = holder_message_entry(m, i, &told);
         was = *holders_at(c->table, g);
         if (node_id_equals(&told.holder.id, &from->id))
-            claims_refused(c, g);
+            c->granules[g].is_claimed = false; /* the holder keeps the granule */
         has_missed_member |= told.version >= was.version && cluster_life(c, &told.holder) == HOLDER_UNKNOWN;
         if (!holders_merge(c->table, g, &told))
             continue;
@@ -221,8 +220,7 @@ void spread_news(struct cluster *c, unsigned granule)
     int64_t now = cluster_now(c), soon = c->spread_us + NEWS_PERIOD_US;
     int64_t hurry = now + cluster_jitter(c, c->options.membership.exchange_period_us / HURRY);
 
-    if (hurry < c->digest_us)
-        c->digest_us = hurry;
+    c->digest_us = sooner(c->digest_us, hurry);
     c->quiet_us = now + QUIET_US;
     cluster_tell_vitals(c);
 
@@ -422,8 +420,7 @@ void spread_returned(struct cluster *c, const struct node_id *who)
 
     c->returned = *who;
     c->returned_known = true;
-    if (soon < c->digest_us)
-        c->digest_us = soon;
+    c->digest_us = sooner(c->digest_us, soon);
 }
 
 /* Each probe and each answer contains a hash of the sender's table. If it differs for a longer time, this
@@ -462,9 +459,7 @@ void spread_decide(struct cluster *c, int64_t now)
 
 int64_t spread_next_us(const struct cluster *c)
 {
-    int64_t at = c->session_us < c->digest_us ? c->session_us : c->digest_us;
+    int64_t at = sooner(sooner(c->session_us, c->digest_us), c->news_us);
 
-    if (c->news_us < at)
-        at = c->news_us;
     return !c->learned && !c->left && c->ask_us < at ? c->ask_us : at;
 }

@@ -125,15 +125,6 @@ bool holder_write_granule(struct holder_writer *w, unsigned granule)
 
 /* ---- reading ---------------------------------------------------------- */
 
-static uint64_t get(const uint8_t *at, unsigned bytes)
-{
-    uint64_t value = 0;
-
-    while (bytes-- > 0)
-        value = value << 8 | *at++;
-    return value;
-}
-
 bool holder_message_is(struct slice packet)
 {
     return packet.len >= 2 && packet.data[0] == MESSAGE_VERSION && packet.data[1] >= HOLDER_ENTRIES;
@@ -142,7 +133,7 @@ bool holder_message_is(struct slice packet)
 static void holder_at(const struct holder_message *m, unsigned i, struct holder *out)
 {
     memcpy(out->id.bytes, m->holders + i * HOLDER, NODE_ID_BYTES);
-    out->boots = get(m->holders + i * HOLDER + NODE_ID_BYTES, 8);
+    out->boots = big_endian_get(m->holders + i * HOLDER + NODE_ID_BYTES, 8);
 }
 
 /* Returns true if the list of holders has no duplicates, and if the entries refer to all of them, in the
@@ -165,7 +156,7 @@ static bool holders_valid(const struct holder_message *m, unsigned holders)
         named += source == named;
     }
     for (unsigned i = 0; i < holders; i++) {
-        if (get(m->holders + i * HOLDER + NODE_ID_BYTES, 8) == 0)
+        if (big_endian_get(m->holders + i * HOLDER + NODE_ID_BYTES, 8) == 0)
             return false;
         for (unsigned j = 0; j < i; j++)
             if (memcmp(m->holders + i * HOLDER, m->holders + j * HOLDER, HOLDER) == 0)
@@ -177,9 +168,10 @@ static bool holders_valid(const struct holder_message *m, unsigned holders)
 static bool ascending(const struct holder_message *m, size_t size, unsigned granules)
 {
     for (unsigned i = 0; i < m->count; i++) {
-        unsigned granule = (unsigned)get(m->items + i * size, 2);
+        unsigned granule = (unsigned)big_endian_get(m->items + i * size, 2);
 
-        if (granule >= granules || (i > 0 && granule <= (unsigned)get(m->items + (i - 1) * size, 2)))
+        if (granule >= granules ||
+            (i > 0 && granule <= (unsigned)big_endian_get(m->items + (i - 1) * size, 2)))
             return false;
     }
     return true;
@@ -192,8 +184,8 @@ static bool read_entries(struct slice packet, unsigned granules, struct holder_m
     if (packet.len < ENTRIES_HEAD)
         return false;
     m->flags = packet.data[AT_FLAGS];
-    m->buckets = (uint16_t)get(packet.data + AT_FLAGS + 1, 2);
-    m->count = (unsigned)get(packet.data + AT_COUNT, 2);
+    m->buckets = (uint16_t)big_endian_get(packet.data + AT_FLAGS + 1, 2);
+    m->count = (unsigned)big_endian_get(packet.data + AT_COUNT, 2);
     m->items = packet.data + ENTRIES_HEAD;
     left = packet.len - ENTRIES_HEAD;
     if (m->flags > FLAGS || left / ENTRY < m->count)
@@ -203,7 +195,7 @@ static bool read_entries(struct slice packet, unsigned granules, struct holder_m
     if (left % HOLDER != 0 || left / HOLDER > HOLDER_HOLDERS_MAX || !ascending(m, ENTRY, granules))
         return false;
     for (unsigned i = 0; i < m->count; i++) {
-        uint64_t version = get(m->items + i * ENTRY + 2, 8);
+        uint64_t version = big_endian_get(m->items + i * ENTRY + 2, 8);
         if (version == 0 || version > HOLDERS_VERSION_MAX)
             return false;
     }
@@ -214,7 +206,7 @@ static bool read_list(struct slice packet, unsigned granules, struct holder_mess
 {
     if (packet.len < LIST_HEAD || (packet.len - LIST_HEAD) % GRANULE != 0)
         return false;
-    m->boots = get(packet.data + HEAD, 8);
+    m->boots = big_endian_get(packet.data + HEAD, 8);
     m->items = packet.data + LIST_HEAD;
     m->count = (unsigned)((packet.len - LIST_HEAD) / GRANULE);
     return ascending(m, GRANULE, granules);
@@ -232,7 +224,7 @@ bool holder_message_read(struct slice packet, unsigned granules, struct holder_m
         if (packet.len != HEAD + 8 * HOLDERS_BUCKETS)
             return false;
         for (int i = 0; i < HOLDERS_BUCKETS; i++)
-            m->bucket[i] = get(packet.data + HEAD + 8 * i, 8);
+            m->bucket[i] = big_endian_get(packet.data + HEAD + 8 * i, 8);
         return true;
     case HOLDER_CLAIM:
     case HOLDER_GIVEN:
@@ -246,15 +238,15 @@ unsigned holder_message_entry(const struct holder_message *m, unsigned i, struct
     const uint8_t *entry = m->items + i * ENTRY;
 
     CHECK(m->type == HOLDER_ENTRIES && i < m->count);
-    *out = (struct held){.version = get(entry + 2, 8)};
+    *out = (struct held){.version = big_endian_get(entry + 2, 8)};
     holder_at(m, entry[10], &out->holder);
     if (entry[11] != NO_SOURCE)
         holder_at(m, entry[11], &out->source);
-    return (unsigned)get(entry, 2);
+    return (unsigned)big_endian_get(entry, 2);
 }
 
 unsigned holder_message_granule(const struct holder_message *m, unsigned i)
 {
     CHECK(i < m->count);
-    return (unsigned)get(m->items + i * GRANULE, GRANULE);
+    return (unsigned)big_endian_get(m->items + i * GRANULE, GRANULE);
 }

@@ -36,13 +36,6 @@ bool hostname_valid(const char *hostname)
 
 /* ---- writing ---------------------------------------------------------- */
 
-static uint8_t *put_number(uint8_t *to, uint64_t value, int bytes)
-{
-    for (int i = bytes - 1; i >= 0; i--)
-        *to++ = (uint8_t)(value >> (8 * i));
-    return to;
-}
-
 static uint8_t *put_bytes(uint8_t *to, const void *from, size_t len)
 {
     memcpy(to, from, len);
@@ -55,7 +48,7 @@ static uint8_t *put_address(uint8_t *to, const struct address *address)
 
     *to++ = v4 ? 4 : 6;
     to = v4 ? put_bytes(to, address->ip + 12, 4) : put_bytes(to, address->ip, 16);
-    return put_number(to, address->port, 2);
+    return big_endian_put(to, address->port, 2);
 }
 
 static uint8_t *put_text(uint8_t *to, const char *text)
@@ -68,10 +61,10 @@ static uint8_t *put_text(uint8_t *to, const char *text)
 
 static uint8_t *put_services(uint8_t *to, const struct services *s)
 {
-    to = put_number(to, s->port, 2);
-    to = put_number(to, s->client_port, 2);
-    to = put_number(to, s->memcache_port, 2);
-    to = put_number(to, s->link_port, 2);
+    to = big_endian_put(to, s->port, 2);
+    to = big_endian_put(to, s->client_port, 2);
+    to = big_endian_put(to, s->memcache_port, 2);
+    to = big_endian_put(to, s->link_port, 2);
     return put_text(to, s->hostname);
 }
 
@@ -79,10 +72,10 @@ static uint8_t *put_record(uint8_t *to, const struct record *r, const struct acc
 {
 
     to = put_bytes(to, r->id.bytes, sizeof r->id.bytes);
-    to = put_number(to, r->incarnation, 8);
+    to = big_endian_put(to, r->incarnation, 8);
     *to++ = r->state;
     *to++ = r->probation;
-    to = put_number(to, r->weight, 2);
+    to = big_endian_put(to, r->weight, 2);
     to = put_text(to, r->zone);
     to = put_address(to, &r->address);
     to = put_services(to, &r->services);
@@ -92,14 +85,14 @@ static uint8_t *put_record(uint8_t *to, const struct record *r, const struct acc
     *to++ = a->count;
     *to++ = a->hard;
     for (unsigned i = 0; i < a->count; i++)
-        to = put_number(to, a->accuser[i], 8);
+        to = big_endian_put(to, a->accuser[i], 8);
     return to;
 }
 
 static uint8_t *put_vitals(uint8_t *to, const struct vitals *vitals)
 {
-    to = put_number(put_number(to, vitals->epoch, 8), vitals->voters, 4);
-    return put_number(to, vitals->table, 8);
+    to = big_endian_put(big_endian_put(to, vitals->epoch, 8), vitals->voters, 4);
+    return big_endian_put(to, vitals->table, 8);
 }
 
 static uint8_t *put_message(uint8_t *to, const struct message *m)
@@ -107,23 +100,23 @@ static uint8_t *put_message(uint8_t *to, const struct message *m)
     *to++ = (uint8_t)m->type;
     switch (m->type) {
     case MESSAGE_PING:
-        to = put_bytes(put_number(to, m->seq, 4), m->target.bytes, sizeof m->target.bytes);
-        return put_number(put_vitals(to, &m->vitals), m->time_us, 8);
-    case MESSAGE_ACK: return put_vitals(put_number(to, m->seq, 4), &m->vitals);
-    case MESSAGE_NACK: return put_number(to, m->seq, 4);
+        to = put_bytes(big_endian_put(to, m->seq, 4), m->target.bytes, sizeof m->target.bytes);
+        return big_endian_put(put_vitals(to, &m->vitals), m->time_us, 8);
+    case MESSAGE_ACK: return put_vitals(big_endian_put(to, m->seq, 4), &m->vitals);
+    case MESSAGE_NACK: return big_endian_put(to, m->seq, 4);
     case MESSAGE_RELAY:
-        to = put_bytes(put_number(to, m->seq, 4), m->target.bytes, sizeof m->target.bytes);
+        to = put_bytes(big_endian_put(to, m->seq, 4), m->target.bytes, sizeof m->target.bytes);
         return put_address(to, &m->address);
     case MESSAGE_STRANGER:
-        return put_bytes(put_number(to, m->seq, 4), m->target.bytes, sizeof m->target.bytes);
+        return put_bytes(big_endian_put(to, m->seq, 4), m->target.bytes, sizeof m->target.bytes);
     case MESSAGE_RECORD: return put_record(to, &m->record, &m->accusation);
     case MESSAGE_DIGEST:
-        to = put_number(to, m->digest.live, 4);
+        to = big_endian_put(to, m->digest.live, 4);
         for (int i = 0; i < DIGEST_BUCKETS; i++)
-            to = put_number(to, m->digest.bucket[i], 8);
+            to = big_endian_put(to, m->digest.bucket[i], 8);
         return to;
     case MESSAGE_SYNC:
-        to = put_number(to, m->sync.buckets, 4);
+        to = big_endian_put(to, m->sync.buckets, 4);
         *to++ = (uint8_t)((m->sync.last ? SYNC_LAST : 0) | (m->sync.answer ? SYNC_ANSWER : 0));
         return to;
     case MESSAGE_SEED: return put_address(to, &m->address);
@@ -175,12 +168,7 @@ static const uint8_t *take(struct reader *r, size_t len)
 
 static uint64_t take_number(struct reader *r, size_t bytes)
 {
-    const uint8_t *at = take(r, bytes);
-    uint64_t value = 0;
-
-    for (size_t i = 0; i < bytes; i++)
-        value = value << 8 | at[i];
-    return value;
+    return big_endian_get(take(r, bytes), bytes);
 }
 
 static void take_id(struct reader *r, struct node_id *id)

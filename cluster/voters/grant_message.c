@@ -45,11 +45,8 @@ bool grant_write_item(struct grant_writer *w, const struct grant_item *item)
 
 static uint64_t get(const uint8_t **from, unsigned bytes)
 {
-    uint64_t value = 0;
-
-    while (bytes-- > 0)
-        value = value << 8 | *(*from)++;
-    return value;
+    *from += bytes;
+    return big_endian_get(*from - bytes, bytes);
 }
 
 struct grant_item grant_message_item(const struct grant_message *m, unsigned i)

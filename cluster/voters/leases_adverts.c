@@ -128,7 +128,7 @@ bool adverts_all_rest(struct cluster *c, bool moves)
     int64_t now = cluster_now(c);
     bool rest = true, asks;
 
-    if (!leases_rule(c) || !is_voter(c) || leases_lost_quorum(c))
+    if (!cluster_is_bound(c) || !is_voter(c) || leases_lost_quorum(c))
         return !moves;
     if (moves) {
         l->rest_since_us = 0;

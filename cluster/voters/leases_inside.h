@@ -90,10 +90,10 @@ struct leases {
     bool first;   /* this node was alone, and other nodes get no keys from it before it needs leases */
     bool has_heard_quorum;
     struct quorum_outage outage;
-    bool has_quorum;    /* in this round; see wait_note_quorum() */
-    int64_t *until_us;  /* for each granule; see the hook `leased` */
-    uint32_t *items_id; /* the values that were published last */
-    bool will_save;     /* this node has left, and its items will be saved; see leases_save.c */
+    bool has_quorum;                 /* in this round; see wait_note_quorum() */
+    int64_t until_us[GRANULES_MAX];  /* for each granule; see the hook `leased` */
+    uint32_t items_id[GRANULES_MAX]; /* the values that were published last */
+    bool will_save;                  /* this node has left, and its items will be saved; see leases_save.c */
     int64_t started_us;
     int64_t rest_since_us, rest_asked_us; /* for adverts_all_rest() */
     int64_t whole_us;          /* for leases_wait_for_items(): since when all granules have been served */
@@ -126,9 +126,7 @@ static inline bool leases_are_used(const struct cluster *c)
 }
 
 /* ---- leases.c ---- */
-/* Starts the next round of questions in a moment. */
-void leases_soon(struct cluster *);
-/* Starts it at once. */
+/* Starts the next round of questions at once. */
 void leases_now(struct cluster *);
 /* Checks all leases, reports those that have begun, and stops serving granules whose lease has ended. */
 void leases_look(struct cluster *);
@@ -160,8 +158,8 @@ struct leases_others leases_others(const struct cluster *);
 void leases_unclear(struct cluster *);
 
 /* ---- leases_voters.c: which nodes are the voters ---- */
-/* Returns the living node at the address of one of the first seeds, or NULL. */
-const struct record *leases_at_seed(const struct cluster *, unsigned seed);
+/* Returns the living node at this address, or NULL. */
+const struct record *leases_living_at(const struct cluster *, const struct address *at);
 /* Returns the living node that is this voter, or NULL. */
 const struct record *leases_who_has(const struct cluster *, unsigned voter);
 struct address leases_voter_at(const struct cluster *, unsigned voter);
@@ -185,7 +183,8 @@ bool leases_differ(const struct cluster *, const struct vitals *theirs);
 bool leases_is_voter(const struct cluster *);
 
 /* ---- leases_seeds.c: the voters and the first seeds ---- */
-/* Returns true if this is the address of one of the first seeds. */
+/* Returns which of the first seeds has this address. If none is known to have it, returns their number. */
+unsigned seeds_find(const struct cluster *, const struct address *);
 bool seeds_include(const struct cluster *, const struct address *);
 /* Returns true if all living nodes have said that they have the same first seeds as this one. */
 bool seeds_are_common(const struct cluster *);
@@ -258,8 +257,6 @@ unsigned leading_crowded_zone(const struct cluster *, char name[ZONE_MAX + 1]);
 bool leases_voter_stays(const struct cluster *, unsigned voter);
 /* Returns the voters that have answered recently, with one bit for each. */
 uint32_t leases_answering(const struct cluster *);
-/* Returns true if a majority has answered questions that were sent at this time or later. */
-bool leases_quorum_answered(const struct cluster *, int64_t asked_us);
 void leases_ask_voter(struct cluster *, unsigned voter);
 /* Returns the voters that need no question in this round, with one bit for each. */
 unsigned leases_rest(const struct cluster *, unsigned round);

@@ -33,14 +33,6 @@ enum {
 
 /* ---- voters that must be replaced ------------------------------------------------ */
 
-static bool is_taken(const struct cluster *c, const struct address *at)
-{
-    FOR_EACH_MEMBER (r, c->members)
-        if (r->state <= MEMBER_SUSPECT && address_equals(&r->address, at))
-            return true;
-    return false;
-}
-
 /* Returns true if some node has another list of voters in its cluster-seeds. It can join only when the
  * present voters are known by their ids. */
 static bool lists_differ(const struct cluster *c)
@@ -89,7 +81,7 @@ static bool must_go(struct cluster *c, const struct voters_record *present, unsi
         *gone_us = now;
     return (now - *gone_us >= GONE_US && !wait_for_late_node(c, &present->voter[voter].id)) ||
            has_left(c, present, voter) || seeds_have_substitute(c, voter) ||
-           (present->number > 0 ? is_taken(c, &present->voter[voter].at) : lists_differ(c));
+           (present->number > 0 ? leases_living_at(c, &present->voter[voter].at) != NULL : lists_differ(c));
 }
 
 void leases_forgot(struct cluster *c, const struct record *gone)
@@ -432,7 +424,7 @@ static void look_at_voters(struct cluster *c, int64_t now)
     if (voters_find(&present, &c->self) == present.count)
         return;
     adverts_ask(c);
-    if (!leases_rule(c) || leases_others(c).without > 0 || !adverts_are_complete(c))
+    if (!cluster_is_bound(c) || leases_others(c).without > 0 || !adverts_are_complete(c))
         return;
     if (!is_leader(c, &present)) {
         lead->search_us = 0;
@@ -530,7 +522,7 @@ bool leading_is_needed(const struct cluster *c)
     unsigned self = voters_find(&present, &c->self);
     uint32_t answering = leases_answering(c), living = 0, staying = 0;
 
-    if (!leases_rule(c) || self == present.count || !adverts_others_stay(c))
+    if (!cluster_is_bound(c) || self == present.count || !adverts_others_stay(c))
         return false;
     for (unsigned s = 0; s < present.count; s++) {
         const struct record *r = leases_who_has(c, s);

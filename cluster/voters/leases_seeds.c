@@ -13,12 +13,18 @@
 
 static const struct node_id unknown;
 
+unsigned seeds_find(const struct cluster *c, const struct address *at)
+{
+    unsigned seed = 0;
+
+    while (seed < c->options.voter_count && !address_equals(&c->options.voters[seed], at))
+        seed++;
+    return seed;
+}
+
 bool seeds_include(const struct cluster *c, const struct address *at)
 {
-    for (unsigned s = 0; s < c->options.voter_count; s++)
-        if (address_equals(&c->options.voters[s], at))
-            return true;
-    return false;
+    return seeds_find(c, at) < c->options.voter_count;
 }
 
 bool seeds_are_common(const struct cluster *c)
@@ -51,10 +57,10 @@ bool seeds_need_record(const struct cluster *c)
 {
     const struct voters_record *record = &c->leases->record;
 
-    if (record->number > 0 || record->count == 1 || !leases_rule(c))
+    if (record->number > 0 || record->count == 1 || !cluster_is_bound(c))
         return false;
     for (unsigned s = 0; s < record->count; s++) {
-        const struct record *r = leases_at_seed(c, s);
+        const struct record *r = leases_living_at(c, &c->options.voters[s]);
 
         if (r == NULL || !wants_record(c, r))
             return false;
@@ -83,7 +89,8 @@ bool seeds_note_voters(struct cluster *c)
 
     for (unsigned s = 0; c->leases->record.number > 0 && s < c->options.voter_count; s++) {
         struct node_id *noted = &c->leases->memory.seeds.voter[s], id = *noted;
-        const struct record *there = leases_at_seed(c, s), *voter = find_living(c, noted);
+        const struct record *there = leases_living_at(c, &c->options.voters[s]),
+                            *voter = find_living(c, noted);
         bool has_moved = voter != NULL && voter != there && c->options.voters[s].port != 0;
 
         if (!is_voter(c, noted) || has_moved)
@@ -114,7 +121,7 @@ static uint32_t displaced_voters(const struct cluster *c, bool needs_substitute)
 
     for (unsigned s = 0; s < c->options.voter_count; s++) {
         const struct node_id *noted = &l->memory.seeds.voter[s];
-        const struct record *there = leases_at_seed(c, s);
+        const struct record *there = leases_living_at(c, &c->options.voters[s]);
 
         if (there != NULL && is_voter(c, noted) && find_living(c, noted) == NULL &&
             (!needs_substitute || adverts_say(c, there, NODE_MAY_SUBSTITUTE)))
@@ -158,7 +165,7 @@ void seeds_recover(struct cluster *c)
         return;
     for (unsigned s = 0; s < c->options.voter_count; s++) {
         const struct node_id *noted = &c->leases->memory.seeds.voter[s];
-        const struct record *there = leases_at_seed(c, s);
+        const struct record *there = leases_living_at(c, &c->options.voters[s]);
 
         if (there != NULL)
             add_voter(&next, &there->id, &there->address);

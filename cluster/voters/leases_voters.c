@@ -14,10 +14,10 @@ static bool is_named_by_address(const struct cluster *c)
     return c->leases->record.number == 0;
 }
 
-const struct record *leases_at_seed(const struct cluster *c, unsigned seed)
+const struct record *leases_living_at(const struct cluster *c, const struct address *at)
 {
     FOR_EACH_MEMBER (r, c->members)
-        if (r->state <= MEMBER_SUSPECT && address_equals(&r->address, &c->options.voters[seed]))
+        if (r->state <= MEMBER_SUSPECT && address_equals(&r->address, at))
             return r;
     return NULL;
 }
@@ -27,7 +27,7 @@ const struct record *leases_who_has(const struct cluster *c, unsigned voter)
     const struct record *r;
 
     if (is_named_by_address(c))
-        return leases_at_seed(c, voter);
+        return leases_living_at(c, &c->options.voters[voter]);
     r = membership_find(c->members, &c->leases->record.voter[voter].id, NULL);
     return r != NULL && r->state <= MEMBER_SUSPECT ? r : NULL;
 }
@@ -54,13 +54,8 @@ unsigned leases_voter_of(const struct cluster *c, const struct message_sender *f
 {
     const struct record *r = membership_find(c->members, &from->id, NULL);
     const struct address *at = r != NULL ? &r->address : &from->address;
-    unsigned voter = 0;
 
-    if (!is_named_by_address(c))
-        return voters_find(&c->leases->record, &from->id);
-    while (voter < c->options.voter_count && !address_equals(at, &c->options.voters[voter]))
-        voter++;
-    return voter;
+    return is_named_by_address(c) ? seeds_find(c, at) : voters_find(&c->leases->record, &from->id);
 }
 
 struct voters_record leases_record(const struct cluster *c)
@@ -237,7 +232,7 @@ bool leases_agree(const struct cluster *c, const struct node_id *other)
 {
     struct vitals theirs;
 
-    return !leases_rule(c) || c->leases->record.number > 0 ||
+    return !cluster_is_bound(c) || c->leases->record.number > 0 ||
            membership_find(c->members, other, &theirs) == NULL || !leases_differ(c, &theirs);
 }
 

@@ -18,10 +18,8 @@ size_t voter_message_write(const struct voter_message *m, uint8_t room[VOTER_MES
     room[0] = MESSAGE_VERSION;
     room[1] = (uint8_t)m->type;
     room[2] = m->flags;
-    for (size_t i = 0; i < 5; i++) {
-        uint64_t number = htobe64(numbers[i]);
-        memcpy(room + 3 + 8 * i, &number, 8);
-    }
+    for (size_t i = 0; i < 5; i++)
+        big_endian_put(room + 3 + 8 * i, numbers[i], 8);
     return HEAD + (m->record.number > 0 ? voters_write(&m->record, room + HEAD) : 0);
 }
 

@@ -1,7 +1,6 @@
 /* voters_report.c - reports which voters answer, and whether this node needs leases, for operators */
 #include "cluster/voters/leases_inside.h"
 
-#include "cluster/changes.h"
 #include "server/base/check.h"
 
 static enum voter_status state_of(const struct cluster *c, unsigned voter, const struct record *there)
@@ -204,11 +203,6 @@ static void omit_added_voters(const struct cluster *c, struct cluster_voters *ou
         out->vouching = out->answering;
 }
 
-bool cluster_is_bound(const struct cluster *c)
-{
-    return leases_rule(c);
-}
-
 void cluster_voters(const struct cluster *c, struct cluster_voters *out)
 {
     struct leases_others others = leases_others(c);
@@ -225,7 +219,7 @@ void cluster_voters(const struct cluster *c, struct cluster_voters *out)
     out->vouching = vouching(c);
     out->fragile = is_fragile(c);
     out->crowded_voters = leading_crowded_zone(c, out->crowded_zone);
-    out->are_too_few = leases_rule(c) && membership_live(c->members) >= VOTER_SET_MAX &&
+    out->are_too_few = cluster_is_bound(c) && membership_live(c->members) >= VOTER_SET_MAX &&
                        __builtin_popcount(c->leases->terms.sets.now) < VOTER_SET_MAX;
     out->enough = cluster_hears_voters(c);
     if (out->enough)

@@ -1,7 +1,6 @@
 /* standbys.c - connects the cluster with replication: passes the manifest on, and fences failed standbys.
  *
- * The manifest is computed only after a change (cluster/changes.h), and for new routes. */
-#include "cluster/changes.h"
+ * The manifest is computed only after a change (cluster_take_changes()), and for new routes. */
 #include "server/base/check.h"
 #include "server/core/hooks.h"
 #include "server/nodes/control/control_inside.h"

@@ -150,7 +150,7 @@ static void without_a_majority_of_voters_nothing_is_served(void **state)
 
 static bool is_bound(const struct fleet *f, unsigned node)
 {
-    return leases_rule(f->nodes[node].cluster);
+    return cluster_is_bound(f->nodes[node].cluster);
 }
 
 /* Restarts all nodes as strict ones, one after the other. Strict nodes must serve without leases as long as
