@@ -169,8 +169,8 @@ bool failover_decide(struct cluster *c, unsigned g)
          (held->source.boots > 0 && cluster_life(c, &held->source) == HOLDER_LIVES)) &&
         waits(c, g, WAIT_STANDBY, after(c, since_us, OTHERS_WAIT)))
         return true;
-    claim = failover->offer;
-    if (!holder_equals(&claim.dead, &held->holder) ||
+    claim = failover->offer; /* a donor repeats it for as long as it has the items */
+    if (!holder_equals(&claim.dead, &held->holder) || have_passed(c, claim.since_us, DONOR_WAITS) ||
         data_epoch_compare(&claim.manifest_entry.data_epoch, &failover->refused_offer) == 0)
         return awaits_holder(c, g);
     begin(c, g, &claim);
@@ -371,7 +371,8 @@ static void hear(struct cluster *c, const struct holder *from, const struct gran
     if (item->flags == GRANT_UNUSED) {
         if (holder_equals(from, &failover->stale_donor))
             return;
-        failover->offer = (struct claim){.dead = holders_at(c->table, g)->holder,
+        failover->offer = (struct claim){.since_us = cluster_now(c),
+                                         .dead = holders_at(c->table, g)->holder,
                                          .manifest_entry = {.data_epoch = item->data_epoch, .source = *from}};
     } else if (accepts_replica(c, item)) {
         if (cluster_is_self(c, from)) {

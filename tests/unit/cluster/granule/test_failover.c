@@ -576,6 +576,42 @@ static void a_donor_that_has_missed_a_flush_may_offer_newer_items(void **state)
     fleet_free(&f);
 }
 
+/* The holder was declared dead by mistake, so node 0 has offered its items. Returns true if some node claims
+ * the granule with this offer when the holder really dies. */
+static bool offer_is_used_after(int64_t age_us)
+{
+    struct fleet *f = with_standbys(4, 0);
+    struct message_sender from = {.id = world_id(f->world, 0), .address = world_address(0)};
+    struct grant_message m = {
+        .type = GRANT_OFFER, .asker = 1, .list = cluster_self(f->nodes[0].cluster).boots};
+    struct grant_item item = {.flags = GRANT_UNUSED, .data_epoch = {1, 1, 0}};
+    uint8_t room[DATAGRAM_MAX];
+    struct grant_writer w;
+    bool is_used = false;
+
+    while (!fleet_serves(f, 3, item.granule))
+        item.granule++;
+    grant_write(&w, room, sizeof room, GRANULES_MIN, &m);
+    assert_true(grant_write_item(&w, &item));
+    for (unsigned i = 0; i < 3; i++)
+        assert_true(leases_message(f->nodes[i].cluster, &from, grant_written(&w)));
+    fleet_run(f, age_us);
+    fleet_drop_replica(f, 3);
+    crash(f, 3, false);
+    calm_down(f);
+    for (unsigned i = 0; i < 3; i++)
+        is_used |= f->nodes[i].cluster->granules[item.granule].failover.claim.since_us != 0;
+    fleet_free(&f);
+    return is_used;
+}
+
+static void an_offer_expires_unless_it_is_repeated(void **state)
+{
+    (void)state;
+    assert_true(offer_is_used_after(FLEET_MS));
+    assert_false(offer_is_used_after(12 * FLEET_SECOND));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -597,6 +633,7 @@ int main(void)
         cmocka_unit_test(an_offer_lasts_until_the_recipient_knows_of_the_death),
         cmocka_unit_test(the_recipient_refuses_a_replica_with_a_lower_fence_count),
         cmocka_unit_test(the_donor_learns_of_a_loss_before_the_transfer_ends),
+        cmocka_unit_test(an_offer_expires_unless_it_is_repeated),
         cmocka_unit_test(an_offer_is_refused_only_if_the_donor_has_missed_a_flush),
         cmocka_unit_test(a_donor_that_has_missed_a_flush_may_offer_newer_items)};
 
