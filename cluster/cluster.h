@@ -218,6 +218,13 @@ bool cluster_voters_are_lost(struct cluster *);
 void cluster_set_keeps_keys(struct cluster *, bool keeps_keys);
 /* Returns for how many granules it waits in this way. */
 unsigned cluster_awaited_granules(const struct cluster *);
+/* Counts the slots that nobody serves, for each WAIT of granule/states.def. */
+enum { WAIT_REASONS = 11 };
+struct unserved_slots {
+    unsigned count;
+    int64_t left_us; /* until the last of these waits ends; 0: no limit is known */
+};
+void cluster_unserved(const struct cluster *, struct unserved_slots by_reason[WAIT_REASONS]);
 /* Reports that this node has flushed a database. */
 void cluster_flushed(struct cluster *);
 

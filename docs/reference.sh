@@ -235,6 +235,7 @@ memcached's `stats cluster` shows them without `cluster_`.
 Field | Meaning
 ---|---
 `cluster_state` | `ok`, or `fail` if some slots are unserved
+`cluster_unserved0` ... | What these wait for
 `cluster_consistency` | The current [guarantee](GUARANTEES.md#what-corral-promises)
 `cluster_advice` | What to do if something is wrong
 `cluster_seats` | Number of [voters](CLUSTER.md#voters), both old and new during a change
@@ -242,7 +243,7 @@ Field | Meaning
 `cluster_seat0` ... | A voter's state: `answers`, `silent` (perhaps just started), `absent`, `other-seeds` or `disk-fails`
 `cluster_seats_vouching` | Voters that confirm that this node's values are current. Before stopping another node, wait until this equals `cluster_seats` everywhere, as `corral restart` does. Otherwise, keys are lost
 `cluster_vote_needed` | 1 if the others have no quorum without this node, and it cannot hand over its vote
-`cluster_vote_syncs` | Writes and removals of the [vote file](../cluster/OPERATING.md#the-vote-file). It does not rise in a calm cluster
+`cluster_vote_syncs` | Writes and removals of the [vote file](../cluster/OPERATING.md#the-vote-file)
 `cluster_votes_restored` | Granules whose votes the node read from that file at its start: 1024 if a voter remembers all
 `cluster_disks_bad` | Nodes known to have a [full or broken disk](../cluster/OPERATING.md#full-disks)
 `cluster_disks_failing` | Those that cannot write their `cluster-config-file` at all, or have tried for 10 s to sync their vote file

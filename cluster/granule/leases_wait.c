@@ -175,6 +175,31 @@ unsigned cluster_awaited_granules(const struct cluster *c)
     return standbys_exist(c) ? c->leases->awaited : 0;
 }
 
+void cluster_unserved(const struct cluster *c, struct unserved_slots by_reason[WAIT_REASONS])
+{
+    bool has_quorum = cluster_has_quorum(c);
+    int64_t now = cluster_now(c);
+
+    memset(by_reason, 0, WAIT_REASONS * sizeof *by_reason);
+    for (unsigned g = 0; g < granules_of(c); g++) {
+        const struct granule *granule = &c->granules[g];
+        struct unserved_slots *slots;
+
+        if (c->state.view->holder[g] != NOBODY)
+            continue;
+        if (!has_quorum || manifest_holds_back(c, g)) {
+            slots = &by_reason[has_quorum ? WAIT_MANIFEST : WAIT_QUORUM];
+        } else if (now >= granule->wait_us) {
+            slots = &by_reason[granule->lease.state == LEASE_IDLE ? WAIT_NEXT_HOLDER : WAIT_GRANTS];
+        } else {
+            slots = &by_reason[granule->wait];
+            if (slots->left_us < granule->wait_us - now)
+                slots->left_us = granule->wait_us - now;
+        }
+        slots->count += SLOTS / granules_of(c);
+    }
+}
+
 /* An absent donor misses the flush. Its recipient knows which databases to leave out, but a node that would
  * replace this recipient does not. */
 void cluster_flushed(struct cluster *c)

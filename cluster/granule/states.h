@@ -9,7 +9,6 @@ enum lease_state {
 enum wait_reason {
 #define WAIT(name, ...) name,
 #include "cluster/granule/states.def"
-    WAIT_REASONS
 };
 enum pull_state {
 #define PULL(name, ...) name,

@@ -309,6 +309,7 @@ static void show_cluster(struct node *node, const redisReply *info, const redisR
 
     show_state(info, names);
     show_absent(info, names);
+    show_advice("unserved", info, "cluster_unserved");
     show_consistency(info);
     replicas_show(node, info, nodes);
     if (has_totals)

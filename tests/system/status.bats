@@ -105,6 +105,7 @@ start_with_sessions()
     start_cluster 3
     is OK cli SET k v
     eventually is 'OK: all keys are served' corral status --check
+    eventually not status_has '^unserved'
     eventually json_has 's["state"] == "ok" and s["totals"]["keys"] == 1 and len(s["cluster"]["nodes"]) == 3'
     kill -KILL "${PIDS[2]}"
     eventually together 2
@@ -116,6 +117,7 @@ start_with_sessions()
 
     kill -KILL "${PIDS[1]}"
     eventually status_has '^cluster +DEGRADED: .* 1 node is up, and no slots are served$'
+    eventually status_has '^unserved +16384 slots wait for a majority of the voters, for as long as it takes$'
     run -0 corral status
     [[ ${lines[0]} == 'cluster   DOWN: '* ]]
     run -2 corral status --check

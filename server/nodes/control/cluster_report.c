@@ -151,6 +151,34 @@ static void noted_line(const struct control_noted *noted, const char *as, size_t
              member_state_name(noted->all[i].state));
 }
 
+/* Describes the i-th group of slots that nobody serves. Returns false if there are fewer. */
+static bool unserved_line(const struct unserved_slots *by_reason, size_t i, char *line, size_t len)
+{
+    enum { SECOND_US = 1000 * 1000 };
+    static const struct {
+        const char *event, *then;
+    } texts[] = {
+#define WAIT(reason, when, event, limit, then) {event, then},
+#include "cluster/granule/states.def"
+    };
+    _Static_assert(sizeof texts / sizeof *texts == WAIT_REASONS, "cluster.h has the number of reasons");
+
+    for (size_t reason = 0, group = 0; reason < WAIT_REASONS; reason++) {
+        const struct unserved_slots *slots = &by_reason[reason];
+        char limit[128] = "as long as it takes";
+
+        if (slots->count == 0 || group++ < i)
+            continue;
+        if (slots->left_us > 0)
+            snprintf(limit, sizeof limit, "up to %lld s more. Then %s",
+                     (long long)(slots->left_us + SECOND_US - 1) / SECOND_US, texts[reason].then);
+        snprintf(line, len, "unserved%zu:%u slots wait for %s, for %s", i, slots->count, texts[reason].event,
+                 limit);
+        return true;
+    }
+    return false;
+}
+
 bool cluster_line(struct server *server, size_t i, char *line, size_t len)
 {
     struct control_status status;
@@ -176,7 +204,7 @@ bool cluster_line(struct server *server, size_t i, char *line, size_t len)
         noted_line(&status.on_probation, "probation", i, line, len);
         return true;
     }
-    return false;
+    return unserved_line(status.unserved, i - status.on_probation.count, line, len);
 }
 
 bool cluster_is_whole(struct server *server)

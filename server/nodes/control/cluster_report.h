@@ -15,8 +15,8 @@ enum { CLUSTER_STATS_MAX = 208 };
 size_t cluster_stats(struct server *server, const struct counters *counters,
                      struct cluster_figure stats[CLUSTER_STATS_MAX]);
 
-/* Writes the i-th line of text, in the form "name:text": the consistency, the voters, and the members that
- * are missing. Returns false if there are no more lines. */
+/* Writes the i-th line of text, in the form "name:text": the consistency, the voters, the members that
+ * are missing, and the unserved slots. Returns false if there are no more lines. */
 enum { CLUSTER_LINE_MAX = 400 };
 bool cluster_line(struct server *server, size_t i, char *line, size_t len);
 

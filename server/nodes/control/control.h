@@ -124,6 +124,7 @@ struct control_status {
     /* alive, but get no keys for a while, because they have failed too often */
     struct control_noted on_probation;
     struct cluster_voters voters;
+    struct unserved_slots unserved[WAIT_REASONS];
     char disk_advice[384]; /* names a node whose disk is full or fails; "": there is none */
     struct cluster_counters cluster;
     struct membership_counters membership;

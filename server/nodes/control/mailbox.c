@@ -389,6 +389,7 @@ void mailbox_show_stats(struct control *c)
     s->learned = cluster_learned(c->cluster);
     s->is_unconnected = s->learned && !c->has_joined && membership_seeks(members);
     s->has_share = share;
+    cluster_unserved(c->cluster, s->unserved);
     cluster_voters(c->cluster, &s->voters);
     name_troubled_voters(members, &s->voters);
     consistency_add_signs(&s->voters, &c->signs,

@@ -1,4 +1,6 @@
 """If a node dies without a replica, the other nodes wait for its return, but only for 30 s."""
+import re
+
 from machine import sleep
 from scenarios.common import standbys, room
 
@@ -14,7 +16,11 @@ def play(s):
     s.until(lambda: s.nodes.protection(1)["unprotected_reason"] == "no-room", 5)
     s.nodes.kill(1)
     with s.within(33):
-        sleep(28)
+        sleep(20)
+        for k in 2, 3:
+            text = s.info(k, "cluster_unserved0")
+            assert re.fullmatch(r"5\d{3} slots wait for their holder .* up to 1[0-3] s more. Then they begin empty", text), text
+        sleep(8)
         assert not s.agree() and s.logged("event=holder_awaited")
         s.until_agreed()
         assert s.client(2)("SET", key, "value") == "OK"
