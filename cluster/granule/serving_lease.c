@@ -16,7 +16,7 @@ static const unsigned lease_next[] = {
 #include "cluster/granule/states.def"
 };
 
-void serving_lease_enter(struct serving_lease *lease, enum lease_state next)
+void serving_lease_enter(struct serving_lease *lease, enum granule_state next)
 {
     CHECK(lease_next[lease->state] & TO(next));
     lease->state = next;
@@ -121,7 +121,7 @@ void serving_lease_drop(struct serving_lease *lease)
     lease->items_id++;
 }
 
-static void ask_for(struct serving_lease *lease, enum lease_state state, struct data_epoch data_epoch)
+static void ask_for(struct serving_lease *lease, enum granule_state state, struct data_epoch data_epoch)
 {
     CHECK(!lease_runs(lease));
     serving_lease_drop(lease);
@@ -148,7 +148,7 @@ void serving_lease_take_over(const struct serving_lease_terms *terms, struct ser
     lease->copied = *copied;
 }
 
-bool serving_lease_receive(struct serving_lease *lease, enum lease_state state,
+bool serving_lease_receive(struct serving_lease *lease, enum granule_state state,
                            const struct data_epoch *data_epoch)
 {
     if (lease_runs(lease) || data_epoch_compare(data_epoch, &lease->had) <= 0)

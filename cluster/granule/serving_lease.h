@@ -56,7 +56,7 @@ struct lease_answer {
 
 /* The state of one granule. All zeroes: this node has never asked for it. */
 struct serving_lease {
-    enum lease_state state;
+    enum granule_state state;
     uint32_t items_id;            /* changes whenever the kept items become invalid */
     struct data_epoch data_epoch; /* the data epoch that this node asks for; number 0: none */
     struct data_epoch highest;    /* the highest one that this process has received */
@@ -93,7 +93,7 @@ static inline bool lease_has_items(const struct serving_lease *lease)
 
 /* Checks the transition against states.def. The caller uses it to leave LEASE_TAKEN_OVER and
  * LEASE_ASKS_WITH_FILE. */
-void serving_lease_enter(struct serving_lease *, enum lease_state);
+void serving_lease_enter(struct serving_lease *, enum granule_state);
 /* Asks the voters for a granule of which this node has no items. Must not be called during a lease. */
 void serving_lease_begin(const struct serving_lease_terms *, struct serving_lease *);
 /* Asks the voters for a granule of which this node has a replica. `copied` is the data epoch of that replica.
@@ -102,7 +102,7 @@ void serving_lease_take_over(const struct serving_lease_terms *, struct serving_
                              const struct data_epoch *copied);
 /* Asks the voters for a granule that another process has handed over, directly (LEASE_ASKS_WITH_ITEMS) or in
  * a file. Returns false if this node already serves the granule, or if the offer is outdated. */
-bool serving_lease_receive(struct serving_lease *, enum lease_state, const struct data_epoch *);
+bool serving_lease_receive(struct serving_lease *, enum granule_state, const struct data_epoch *);
 /* Transfers the items to another node. Returns the data epoch for which the recipient has to ask; number 0:
  * there are no items. The caller must not send it before the whole node has stopped serving the granule. */
 struct data_epoch serving_lease_give(struct serving_lease *);

@@ -2,7 +2,7 @@
 #ifndef CORRAL_GRANULE_STATES_H
 #define CORRAL_GRANULE_STATES_H
 
-enum lease_state {
+enum granule_state {
 #define LEASE(name, ...) name,
 #include "cluster/granule/states.def"
 };

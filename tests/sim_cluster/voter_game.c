@@ -273,7 +273,7 @@ static bool answer(struct game *g, struct letter *l)
 static bool begin_wrongly(const struct game *g, struct game_node *n)
 {
     struct serving_lease *t = &n->serving_lease;
-    enum lease_state before = t->state;
+    enum granule_state before = t->state;
     uint32_t vouching = 0;
 
     for (unsigned s = 0; s < GAME_PLACES; s++)
