@@ -104,25 +104,24 @@ static struct names names_of(const struct view_member *m)
 
 struct run {
     uint16_t first, last, holder;
+    const struct run *next; /* of the same holder */
 };
 
-/* Ranges of neighbouring slots with the same holder, in ascending order, and again sorted by member. Each
- * range is as long as possible. */
+/* The longest ranges of neighbouring slots with the same holder, in ascending order. */
 struct runs {
     size_t count;
     struct run *all;
-    /* First the number of ranges for each member, later the end of its ranges in by_member. */
-    uint32_t *of_member;
-    struct run *by_member;
-    struct names *names; /* of each member */
+    struct member_runs {
+        struct names names;
+        size_t count;
+        const struct run *first;
+    } * of;
 };
 
 static void runs_free(struct runs *runs)
 {
     free(runs->all);
-    free(runs->of_member);
-    free(runs->by_member);
-    free(runs->names);
+    free(runs->of);
 }
 
 /* Returns the member to which clients should send requests, or NOBODY if none lives. A granule has no owner
@@ -146,46 +145,33 @@ static bool runs_init(struct runs *runs, const struct view *view,
 {
     size_t granules = view->rules.granules;
     unsigned slots = SLOTS / view->rules.granules;
-    uint32_t start = 0;
 
     *runs = (struct runs){.all = calloc(granules, sizeof *runs->all),
-                          .of_member = calloc(view->member_count + 1, sizeof *runs->of_member),
-                          .by_member = calloc(granules, sizeof *runs->by_member),
-                          .names = calloc(view->member_count + 1, sizeof *runs->names)};
-    if (runs->all == NULL || runs->of_member == NULL || runs->by_member == NULL || runs->names == NULL) {
+                          .of = calloc(view->member_count + 1, sizeof *runs->of)};
+    if (runs->all == NULL || runs->of == NULL) {
         runs_free(runs);
         return false;
     }
     for (size_t i = 0; i < view->member_count; i++)
-        runs->names[i] = names_of(&view->members[i]);
+        runs->of[i].names = names_of(&view->members[i]);
     for (unsigned g = 0; g < granules; g++) {
         uint16_t last = (uint16_t)((g + 1) * slots - 1), holder = member_of(view, g);
 
         if (holder == NOBODY)
             continue;
-        if (g > 0 && member_of(view, g - 1) == holder) {
+        if (g > 0 && member_of(view, g - 1) == holder)
             runs->all[runs->count - 1].last = last;
-        } else {
-            runs->all[runs->count++] = (struct run){(uint16_t)(g * slots), last, holder};
-            runs->of_member[holder + 1]++;
-        }
+        else
+            runs->all[runs->count++] = (struct run){(uint16_t)(g * slots), last, holder, NULL};
     }
-    for (size_t i = 0; i <= view->member_count; i++) {
-        start += runs->of_member[i];
-        runs->of_member[i] = start;
+    for (size_t i = runs->count; i-- > 0;) {
+        struct member_runs *member = &runs->of[runs->all[i].holder];
+
+        runs->all[i].next = member->first;
+        member->first = &runs->all[i];
+        member->count++;
     }
-    for (size_t i = 0; i < runs->count; i++)
-        runs->by_member[runs->of_member[runs->all[i].holder]++] = runs->all[i];
     return true;
-}
-
-/* Returns the number of ranges of a member, and sets `first` to the first of them. */
-static size_t runs_of(const struct runs *runs, size_t member, const struct run **first)
-{
-    uint32_t start = member > 0 ? runs->of_member[member - 1] : 0;
-
-    *first = runs->by_member + start;
-    return runs->of_member[member] - start;
 }
 
 /* ---- the replies ---- */
@@ -202,7 +188,7 @@ static void add_slots(struct text *text, const struct view *view, const struct r
     add_array(text, runs->count);
     for (size_t i = 0; i < runs->count; i++) {
         const struct view_member *m = &view->members[runs->all[i].holder];
-        struct names names = runs->names[runs->all[i].holder];
+        struct names names = runs->of[runs->all[i].holder].names;
 
         add_array(text, 3);
         add_integer(text, runs->all[i].first);
@@ -249,13 +235,10 @@ static void add_shards(struct text *text, const struct view *view, const struct 
 {
     add_array(text, view->member_count);
     for (size_t i = 0; i < view->member_count; i++) {
-        const struct run *run;
-        size_t count = runs_of(runs, i, &run);
-
         add_map(text, proto, 2);
         add_bulk(text, "slots");
-        add_array(text, 2 * count);
-        for (; count > 0; count--, run++) {
+        add_array(text, 2 * runs->of[i].count);
+        for (const struct run *run = runs->of[i].first; run != NULL; run = run->next) {
             add_integer(text, run->first);
             add_integer(text, run->last);
         }
@@ -269,15 +252,13 @@ static void add_nodes(struct text *text, const struct view *view, const struct r
 {
     for (size_t i = 0; i < view->member_count; i++) {
         const struct view_member *m = &view->members[i];
-        struct names names = runs->names[i];
-        const struct run *run;
-        size_t count = runs_of(runs, i, &run);
+        struct names names = runs->of[i].names;
 
         add_format(text, "%s %s:%u@%u%s%s %smaster%s - 0 0 %" PRIu64 " %s", names.id, names.ip,
                    m->client_port, m->cluster_port, m->hostname[0] != '\0' ? "," : "", m->hostname,
                    i == self ? "myself," : "", m->state == VIEW_FAILED ? ",fail" : "", view->epoch,
                    m->state == VIEW_FAILED ? "disconnected" : "connected");
-        for (; count > 0; count--, run++) {
+        for (const struct run *run = runs->of[i].first; run != NULL; run = run->next) {
             add_number(text, ' ', run->first);
             if (run->first != run->last)
                 add_number(text, '-', run->last);
@@ -307,62 +288,30 @@ static void add_memcache_nodes(struct text *text, const struct view *view)
 
 /* ---- all of them ---- */
 
-/* One text, written for RESP2 and for RESP3. */
-struct pair {
-    struct text resp2, resp3;
-};
+enum { TEXTS_MAX = 16 };
 
 struct made {
     struct description description;
-    /* [0] has addresses as endpoints; [1] has host names, and is empty if there are none. */
-    struct pair slots[2], shards[2];
-    struct pair nodes, holders;
-    struct text memcache;
+    uint8_t *texts[TEXTS_MAX];
+    unsigned count;
+    bool failed;
 };
 
-static struct slice slice_of_text(const struct text *text)
+/* Takes the text over. */
+static struct slice keep(struct made *made, struct text text)
 {
-    return (struct slice){text->data, text->len};
+    CHECK(made->count < TEXTS_MAX);
+    made->texts[made->count++] = text.data;
+    made->failed |= text.failed;
+    return (struct slice){text.data, text.len};
 }
 
-/* Writes the text as a verbatim string, for RESP2 and for RESP3. */
-static void add_verbatim(struct text *resp2, struct text *resp3, const struct text *value)
+/* Returns an empty text of this size, into which `part` can be copied unless one of them has failed. */
+static struct text text_around(const struct text *part, size_t size)
 {
-    struct slice bytes = slice_of_text(value);
-    struct text *both[] = {resp2, resp3};
+    uint8_t *data = malloc(size);
 
-    for (int i = 0; i < 2; i++) {
-        struct text *to = both[i];
-
-        to->data = malloc(RESP_VERBATIM_MAX(bytes.len));
-        to->failed = value->failed || to->data == NULL;
-        if (!to->failed)
-            wrote(to, resp_put_verbatim(to->data, 2 + i, "txt", bytes));
-    }
-}
-
-static void add_memcache(struct made *made, const struct text *list)
-{
-    static const char end[] = "\r\nEND\r\n";
-    struct text *to = &made->memcache;
-    size_t head;
-
-    add_format(to, "CONFIG cluster 0 %zu\r\n", list->len);
-    head = to->len;
-    if (!to->failed && !list->failed) {
-        uint8_t *data = realloc(to->data, head + list->len + sizeof end);
-
-        to->failed = data == NULL;
-        if (data != NULL) {
-            memcpy(data + head, list->data, list->len);
-            memcpy(data + head + list->len, end, sizeof end - 1);
-            to->data = data;
-            to->len = head + list->len + sizeof end - 1;
-            made->description.memcache_nodes = (struct slice){data + head, list->len};
-        }
-    }
-    to->failed |= list->failed;
-    made->description.memcache_config = slice_of_text(to);
+    return (struct text){.data = data, .cap = size, .failed = part->failed || data == NULL};
 }
 
 static bool some_have_names(const struct view *view)
@@ -374,63 +323,59 @@ static bool some_have_names(const struct view *view)
     return i < view->member_count;
 }
 
-static struct describe_reply reply_of(const struct pair *pair)
+static struct describe_reply make_map(struct made *made, const struct view *view, const struct runs *runs,
+                                      __typeof__(add_slots) *add, bool named)
 {
-    return (struct describe_reply){slice_of_text(&pair->resp2), slice_of_text(&pair->resp3)};
+    struct text resp2 = {0}, resp3 = {0};
+
+    add(&resp2, view, runs, 2, named);
+    add(&resp3, view, runs, 3, named);
+    return (struct describe_reply){keep(made, resp2), keep(made, resp3)};
 }
 
-static bool made_places(struct made *made, const struct view *view, const struct runs *runs)
+static struct describe_reply make_nodes(struct made *made, const struct view *view, const struct runs *runs,
+                                        uint16_t self)
 {
-    unsigned forms = 1 + some_have_names(view);
-    bool ok = true;
-
-    for (unsigned named = 0; named < forms; named++) {
-        struct pair *slots = &made->slots[named], *shards = &made->shards[named];
-
-        add_slots(&slots->resp2, view, runs, 2, named);
-        add_slots(&slots->resp3, view, runs, 3, named);
-        add_shards(&shards->resp2, view, runs, 2, named);
-        add_shards(&shards->resp3, view, runs, 3, named);
-        ok = ok && !slots->resp2.failed && !slots->resp3.failed && !shards->resp2.failed &&
-             !shards->resp3.failed;
-    }
-    made->description.slots = reply_of(&made->slots[0]);
-    made->description.shards = reply_of(&made->shards[0]);
-    made->description.named_slots = reply_of(&made->slots[forms - 1]);
-    made->description.named_shards = reply_of(&made->shards[forms - 1]);
-    return ok;
-}
-
-static bool made_nodes(struct pair *pair, const struct view *view, const struct runs *runs, uint16_t self)
-{
-    struct text lines = {0};
+    struct text lines = {0}, both[2];
 
     add_nodes(&lines, view, runs, self);
-    add_verbatim(&pair->resp2, &pair->resp3, &lines);
+    for (int i = 0; i < 2; i++) {
+        both[i] = text_around(&lines, RESP_VERBATIM_MAX(lines.len));
+        if (!both[i].failed)
+            wrote(&both[i],
+                  resp_put_verbatim(both[i].data, 2 + i, "txt", (struct slice){lines.data, lines.len}));
+    }
     free(lines.data);
-    return !pair->resp2.failed && !pair->resp3.failed;
+    return (struct describe_reply){keep(made, both[0]), keep(made, both[1])};
 }
 
 static bool made_all(struct made *made, const struct view *view, uint16_t self)
 {
-    struct text list = {0};
+    struct description *d = &made->description;
+    struct text list = {0}, config;
     struct runs runs;
-    bool ok;
 
     if (!runs_init(&runs, view, member_for_clients))
         return false;
-    ok = made_places(made, view, &runs) && made_nodes(&made->nodes, view, &runs, self);
+    d->slots = make_map(made, view, &runs, add_slots, false);
+    d->shards = make_map(made, view, &runs, add_shards, false);
+    d->named_slots = some_have_names(view) ? make_map(made, view, &runs, add_slots, true) : d->slots;
+    d->named_shards = some_have_names(view) ? make_map(made, view, &runs, add_shards, true) : d->shards;
+    d->nodes = make_nodes(made, view, &runs, self);
     runs_free(&runs);
-    if (!ok || !runs_init(&runs, view, holder_of))
+    if (!runs_init(&runs, view, holder_of))
         return false;
-    ok = made_nodes(&made->holders, view, &runs, self);
+    d->holders = make_nodes(made, view, &runs, self);
     runs_free(&runs);
     add_memcache_nodes(&list, view);
-    add_memcache(made, &list);
-    free(list.data);
-    made->description.nodes = reply_of(&made->nodes);
-    made->description.holders = reply_of(&made->holders);
-    return ok && !made->memcache.failed;
+    config = text_around(&list, list.len + ROOM_MAX);
+    if (!config.failed)
+        config.len =
+            (size_t)snprintf((char *)config.data, config.cap, "CONFIG cluster 0 %zu\r\n%.*s\r\nEND\r\n",
+                             list.len, (int)list.len, (const char *)list.data);
+    d->memcache_nodes = keep(made, list);
+    d->memcache_config = keep(made, config);
+    return !made->failed;
 }
 
 const struct description *describe_new(const struct view *view, uint16_t self)
@@ -451,16 +396,7 @@ void describe_free(const struct description **description)
     *description = NULL;
     if (made == NULL)
         return;
-    for (int named = 0; named < 2; named++) {
-        free(made->slots[named].resp2.data);
-        free(made->slots[named].resp3.data);
-        free(made->shards[named].resp2.data);
-        free(made->shards[named].resp3.data);
-    }
-    free(made->nodes.resp2.data);
-    free(made->nodes.resp3.data);
-    free(made->holders.resp2.data);
-    free(made->holders.resp3.data);
-    free(made->memcache.data);
+    for (unsigned i = 0; i < made->count; i++)
+        free(made->texts[i]);
     free(made);
 }
