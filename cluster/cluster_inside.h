@@ -48,7 +48,8 @@ struct cluster {
 
     struct holders *table;
     struct granule *granules;
-    uint32_t gives; /* number of granules that have a recipient */
+    uint64_t active[GRANULES_MAX / 64]; /* one bit for each; see granule_activate() */
+    uint32_t gives;                     /* number of granules that have a recipient */
     /* holder_gossip.c */
     struct rumours *news; /* granules with a new entry */
     int64_t news_us, spread_us;
@@ -82,6 +83,29 @@ static inline int64_t sooner(int64_t a, int64_t b)
 {
     return a < b ? a : b;
 }
+
+/* Most granules belong to other nodes, and scans skip them. So call this when a granule ceases to be idle, as
+ * is_idle() in leases.c defines it. It stays active until a round finds it idle again. */
+static inline void granule_activate(struct cluster *c, unsigned g)
+{
+    c->active[g / 64] |= UINT64_C(1) << g % 64;
+}
+
+static inline bool granule_is_active(const struct cluster *c, unsigned g)
+{
+    return c->active[g / 64] >> g % 64 & 1;
+}
+
+static inline unsigned next_active(const struct cluster *c, unsigned g)
+{
+    unsigned count = c->options.rules.granules;
+
+    while (g < count && c->active[g / 64] >> g % 64 == 0)
+        g = (g / 64 + 1) * 64;
+    return g < count ? g + (unsigned)__builtin_ctzll(c->active[g / 64] >> g % 64) : GRANULES_MAX;
+}
+#define FOR_EACH_ACTIVE(c, g)                                                                                \
+    for (unsigned g = next_active(c, 0); g < GRANULES_MAX; g = next_active(c, g + 1))
 
 /* ---- cluster.c ---- */
 int64_t cluster_now(const struct cluster *);

@@ -37,7 +37,7 @@ static void take(struct cluster *c, unsigned g, const struct holder *source)
     c->counters.takeovers++;
     pull_end(&c->granules[g]);
     if (source->boots > 0)
-        pull_begin(&c->granules[g], source);
+        pull_begin(c, g, source);
     give_end(c, g);
     /* If the old holder lives after all, this is the fastest way to inform it. */
     c->granules[g].tell = source->boots > 0 ? *source : was.holder;
@@ -139,7 +139,7 @@ void claims_told(struct cluster *c, unsigned g, const struct held *was)
         c->counters.gains++;
         if (is->source.boots > 0 && !cluster_is_self(c, &is->source) &&
             (cluster_life(c, &is->source) == HOLDER_LIVES || standbys_exist(c))) {
-            pull_begin(&c->granules[g], &is->source);
+            pull_begin(c, g, &is->source);
             if (!cluster_is_self(c, &was->holder))
                 leases_given(c, g);
         }
@@ -337,6 +337,9 @@ static uint16_t source_of(const struct cluster *c, const struct view *view, unsi
 void claims_sources(struct cluster *c, const struct view *view)
 {
     for (unsigned g = 0; g < granules_of(c); g++) {
+        c->next_source[g] = NOBODY;
+        if (!granule_is_active(c, g))
+            continue;
         failover_follow(c, g);
         /* Items are pulled only after this node may serve the granule. Before that, they may turn out to be
          * invalid. A pull that has begun may outlast a lapse. */
@@ -365,7 +368,8 @@ bool claims_are_open(const struct cluster *c)
 {
     unsigned g = 0;
 
-    while (g < granules_of(c) && c->granules[g].pull == PULL_NONE && !failover_will_claim(c, g))
+    while (g < granules_of(c) && (!granule_is_active(c, g) || c->granules[g].pull == PULL_NONE) &&
+           !failover_will_claim(c, g))
         g++;
     return g < granules_of(c) || cluster_pulled_from(c) > 0 || awaits_answer(c);
 }

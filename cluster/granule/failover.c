@@ -85,6 +85,8 @@ static bool find_replica(const struct cluster *c, unsigned g, struct claim *clai
     const struct held *held = holders_at(c->table, g);
     const struct failover *failover = &c->granules[g].failover;
 
+    if (!is_dead(c, &held->holder) && !is_dead(c, &held->source))
+        return false;
     *claim = (struct claim){.dead = held->holder, .has_replica = true};
     if (!has_manifest_entry(c, g, &held->holder, &claim->manifest_entry)) {
         claim->dead = held->source;
@@ -104,6 +106,8 @@ bool leases_may_take_over(const struct cluster *c, unsigned g)
 
 bool failover_will_claim(const struct cluster *c, unsigned g)
 {
+    if (!granule_is_active(c, g))
+        return leases_may_take_over(c, g);
     return standbys_exist(c) && (lease_is_takeover(&c->granules[g].lease) ||
                                  (!lease_runs(&c->granules[g].lease) && leases_may_take_over(c, g)));
 }
@@ -124,6 +128,7 @@ static void begin(struct cluster *c, unsigned g, const struct claim *claim)
     failover->claim = *claim;
     failover->claim.since_us = cluster_now(c);
     failover->offer = (struct claim){0};
+    granule_activate(c, g);
     serving_lease_take_over(&c->leases->terms, lease, &failover->claim.manifest_entry.data_epoch);
 }
 
@@ -184,6 +189,7 @@ bool failover_receive(struct cluster *c, unsigned g, const struct data_epoch *tr
 {
     struct serving_lease *lease = &c->granules[g].lease;
 
+    granule_activate(c, g);
     if (serving_lease_receive(lease, LEASE_ASKS_WITH_ITEMS, transfer)) {
         c->granules[g].failover.transfer = *transfer;
         return true;
@@ -487,7 +493,7 @@ static bool note_absence(struct cluster *c, unsigned g)
 bool failover_round(struct cluster *c)
 {
     const struct node_id *to[GRANULES_MAX];
-    struct grant_item items[GRANULES_MAX];
+    struct grant_item *items = c->leases->offers;
     struct holder self = cluster_self(c);
     bool is_urgent = false;
 
@@ -497,6 +503,11 @@ bool failover_round(struct cluster *c)
     for (unsigned g = 0; g < granules_of(c); g++) {
         struct failover *failover = &c->granules[g].failover;
 
+        to[g] = NULL;
+        if (c->state.view->holder[g] == NOBODY)
+            granule_activate(c, g);
+        if (!granule_is_active(c, g) && !is_dead(c, &holders_at(c->table, g)->source))
+            continue;
         /* If it is the holder again, it has new items. */
         if (holder_equals(&failover->stale_donor, &holders_at(c->table, g)->holder))
             failover->stale_donor = no_holder;

@@ -42,10 +42,11 @@ void pull_end(struct granule *granule)
     granule->source = no_holder;
 }
 
-void pull_begin(struct granule *granule, const struct holder *donor)
+void pull_begin(struct cluster *c, unsigned g, const struct holder *donor)
 {
-    pull_enter(granule, PULL_FROM_DONOR);
-    granule->source = *donor;
+    granule_activate(c, g);
+    pull_enter(&c->granules[g], PULL_FROM_DONOR);
+    c->granules[g].source = *donor;
 }
 
 void give_end(struct cluster *c, unsigned g)
@@ -57,6 +58,7 @@ void give_end(struct cluster *c, unsigned g)
 
 void give_begin(struct cluster *c, unsigned g, enum give_state state, const struct holder *recipient)
 {
+    granule_activate(c, g);
     give_end(c, g);
     give_enter(&c->granules[g], state);
     c->granules[g].recipient = *recipient;

@@ -67,16 +67,16 @@ struct granule {
     int64_t wait_us;
     bool is_claimed; /* the holder has not answered the last claim of this node yet */
     bool is_served;  /* the table and the next view know that the lease runs */
+    struct granule_loss loss;
     struct serving_lease lease;
     int64_t backoff_us;         /* after a split vote, this node does not ask until then */
     struct data_epoch released; /* the voters have yet to learn of this release */
-    struct granule_loss loss;
-    struct holder source;      /* still has items that this node has to pull */
-    int64_t donor_died_us;     /* when PULL_AWAITS_OFFER began */
-    struct holder recipient;   /* still has to pull items from this node */
-    int64_t recipient_died_us; /* when GIVE_AWAITS_SUCCESSOR began */
-    struct holder tell;        /* will get the entry of the granule after the next view is published */
-    struct holder done;        /* will be told that this node has pulled all items */
+    struct holder source;       /* still has items that this node has to pull */
+    int64_t donor_died_us;      /* when PULL_AWAITS_OFFER began */
+    struct holder recipient;    /* still has to pull items from this node */
+    int64_t recipient_died_us;  /* when GIVE_AWAITS_SUCCESSOR began */
+    struct holder tell;         /* will get the entry of the granule after the next view is published */
+    struct holder done;         /* will be told that this node has pulled all items */
     struct yielded yielded;
     struct failover failover;
 };
@@ -91,7 +91,7 @@ void granule_release(struct granule *);
 void pull_enter(struct granule *, enum pull_state);
 void give_enter(struct granule *, enum give_state);
 /* A pull or a give may be ended in any state. */
-void pull_begin(struct granule *, const struct holder *donor);
+void pull_begin(struct cluster *, unsigned granule, const struct holder *donor);
 void pull_end(struct granule *);
 void give_begin(struct cluster *, unsigned granule, enum give_state state, const struct holder *recipient);
 void give_end(struct cluster *, unsigned granule);

@@ -72,7 +72,7 @@ bool leases_new(struct cluster *c)
     l->terms.self = name_of_process(c);
     l->terms.span_us = serving_lease_span(o->lease_us);
     l->has_standbys = c->hooks.manifest_entry != NULL;
-    return true;
+    return !l->has_standbys || (l->offers = calloc(granules, sizeof *l->offers)) != NULL;
 }
 
 void leases_free(struct cluster *c)
@@ -83,6 +83,7 @@ void leases_free(struct cluster *c)
         return;
     free(l->entries);
     free(l->sync.deferred);
+    free(l->offers);
     free(l->kept);
     free(l);
     c->leases = NULL;
@@ -135,19 +136,24 @@ static bool is_yielding(const struct cluster *c, unsigned g)
 void leases_look(struct cluster *c)
 {
     struct leases *l = c->leases;
-    int64_t now = cluster_now(c);
+    const struct serving_lease *previous = NULL;
+    int64_t now = cluster_now(c), until_us = 0;
 
     l->end_us = NEVER_US;
-    for (unsigned g = 0; g < granules_of(c); g++) {
+    for (unsigned g = 0; !l->bound && g < granules_of(c); g++)
+        granule_activate(c, g);
+    FOR_EACH_ACTIVE (c, g) {
         struct serving_lease *lease = &c->granules[g].lease;
 
-        if (l->bound && !lease_runs(lease) && !c->granules[g].is_served && l->until_us[g] == 0)
-            continue;
-        serving_lease_lapse(&l->terms, lease, now);
+        if (previous == NULL || !lease_runs(lease) || !serving_leases_end_alike(&l->terms, previous, lease))
+            until_us = serving_lease_until(&l->terms, lease);
+        previous = lease;
+        if (now >= until_us && serving_lease_lapse(&l->terms, lease, now))
+            until_us = 0;
         if (!l->bound)
             l->until_us[g] = now + UNBOUND_US;
         else if (!is_yielding(c, g))
-            l->until_us[g] = serving_lease_until(&l->terms, lease);
+            l->until_us[g] = until_us;
         if (l->bound && l->expiry_us != 0 && l->until_us[g] > l->expiry_us)
             l->until_us[g] = l->expiry_us;
         if (lease_runs(lease) && l->until_us[g] < l->end_us)
@@ -169,9 +175,8 @@ void leases_look(struct cluster *c)
          * have ended. */
         leases_soon(c);
     }
-    for (unsigned g = 0; g < granules_of(c); g++)
-        if (c->granules[g].is_served)
-            loss_confirm(c, g);
+    FOR_EACH_ACTIVE (c, g)
+        loss_confirm(c, g);
     if (c->hooks.leased != NULL)
         c->hooks.leased(c->hooks.owner, l->until_us);
 }
@@ -235,6 +240,7 @@ bool leases_need_us(struct cluster *c)
  * its items before they serve it again. If memory is too short to publish this, no lease begins. */
 void leases_begin_empty(struct cluster *c, unsigned g)
 {
+    granule_activate(c, g);
     if (!c->leases->bound) {
         /* Keeps the items, because this node serves them in any case. */
         serving_lease_begin(&c->leases->terms, &c->granules[g].lease);
@@ -370,6 +376,18 @@ static void review(struct cluster *c, unsigned g, bool calm, int64_t now)
     }
 }
 
+/* Returns true if all states of the granule are the initial ones, and nothing is left to do for it. */
+static bool is_idle(const struct cluster *c, unsigned g, int64_t now)
+{
+    const struct granule *granule = &c->granules[g];
+    const struct failover *failover = &granule->failover;
+
+    return granule->lease.state == LEASE_IDLE && granule->pull == PULL_NONE && granule->give == GIVE_NONE &&
+           failover->promotion == PROMOTION_NONE && !granule->is_served && c->leases->until_us[g] == 0 &&
+           (granule->yielded.is_announced || granule->yielded.data_epoch.number == 0) &&
+           now >= failover->withdraws_us && failover->holder_died_us == 0 && failover->stale_donor.boots == 0;
+}
+
 /* Decides for each granule what to ask for, and sends the questions to the voters. The next round follows
  * soon if something is urgent, for example if this node still waits for items. */
 static void round_of_questions(struct cluster *c, int64_t now)
@@ -387,6 +405,8 @@ static void round_of_questions(struct cluster *c, int64_t now)
     urgent = urgent || l->must_raise_epochs;
     for (unsigned g = 0; g < granules_of(c); g++) {
         review(c, g, calm, now);
+        if (!granule_is_active(c, g))
+            continue;
         urgent = urgent || (c->granules[g].lease.state != LEASE_IDLE && !leases_vouched(c, g)) ||
                  c->granules[g].pull != PULL_NONE || leases_donor(c, g)->boots > 0;
         news = news || c->granules[g].released.number > 0;
@@ -396,8 +416,11 @@ static void round_of_questions(struct cluster *c, int64_t now)
     for (unsigned voter = 0; voter < l->terms.voters; voter++)
         if (!(rest >> voter & 1))
             leases_ask_voter(c, voter);
-    for (unsigned g = 0; news && g < granules_of(c); g++)
+    FOR_EACH_ACTIVE (c, g) {
         c->granules[g].released = (struct data_epoch){0};
+        if (is_idle(c, g, now))
+            c->active[g / 64] &= ~(UINT64_C(1) << g % 64);
+    }
     pause_us = c->options.lease_us / (urgent ? URGENT_ROUNDS : ROUNDS);
     l->round_us = now + (urgent && pause_us > URGENT_US ? URGENT_US : pause_us);
 }
@@ -499,5 +522,8 @@ void leases_check(const struct cluster *c)
         voter_check(&c->leases->voter);
     vouches_check(c);
     for (unsigned g = 0; leases_are_used(c) && g < granules_of(c); g++)
-        serving_lease_check(&c->leases->terms, &c->granules[g].lease);
+        if (granule_is_active(c, g))
+            serving_lease_check(&c->leases->terms, &c->granules[g].lease);
+        else
+            CHECK(is_idle(c, g, NEVER_US));
 }

@@ -82,7 +82,7 @@ static uint64_t marks_of(const struct cluster *c, unsigned voter)
     const struct leases *l = c->leases;
     uint64_t marks = 0, mark;
 
-    for (unsigned g = 0; g < granules_of(c); g++)
+    FOR_EACH_ACTIVE (c, g)
         if ((mark = serving_lease_mark(&l->terms, &c->granules[g].lease, voter)) != 0)
             marks = voter_add_mark(marks, mark);
     return marks;
@@ -116,7 +116,7 @@ void leases_hear(struct cluster *c, unsigned voter, const struct grant_message *
         l->ask_all[voter] = true;
         leases_soon(c);
     } else if (m->type == GRANT_RENEWED && m->marks == marks_of(c, voter)) {
-        for (unsigned g = 0; g < granules_of(c); g++)
+        FOR_EACH_ACTIVE (c, g)
             c->has_changes |=
                 serving_lease_renewed(&l->terms, &c->granules[g].lease, voter, m->asked_us, now);
     }
@@ -222,18 +222,18 @@ void leases_ask_voter(struct cluster *c, unsigned voter)
         if (!voter_answers(&l->heard[voter], renewal.asked_us, c->options.lease_us))
             return; /* this node will ask for more when the voter answers */
     }
-    for (unsigned g = 0; l->has_standbys && g < granules_of(c); g++)
+    FOR_EACH_ACTIVE (c, g)
         if (renewal.asked_us < c->granules[g].failover.withdraws_us)
             put(c, voter, &w, room, GRANT_WITHDRAW,
                 &(struct grant_item){g, 0, c->granules[g].failover.withdrawn, 0});
     put(c, voter, &w, room, GRANT_WITHDRAW, NULL);
-    for (unsigned g = 0; g < granules_of(c); g++)
+    FOR_EACH_ACTIVE (c, g)
         if (c->granules[g].released.number > 0)
             put(c, voter, &w, room, GRANT_ASK,
                 &(struct grant_item){g, GRANT_RELEASED, c->granules[g].released, 0});
     put(c, voter, &w, room, GRANT_ASK, NULL);
     turn = whose_turn(c);
-    for (unsigned g = 0; g < granules_of(c); g++) {
+    FOR_EACH_ACTIVE (c, g) {
         struct serving_lease *lease = &c->granules[g].lease;
         struct grant_request q;
         if (lease->state == LEASE_IDLE || lease_is_takeover(lease) || manifest_holds_back(c, g) ||
@@ -245,7 +245,7 @@ void leases_ask_voter(struct cluster *c, unsigned voter)
             &(struct grant_item){g, q.serving ? GRANT_FLAG_SERVING : 0, q.data_epoch, q.mark});
     }
     put(c, voter, &w, room, GRANT_ASK, NULL);
-    for (unsigned g = 0; l->has_standbys && g < granules_of(c); g++) {
+    FOR_EACH_ACTIVE (c, g) {
         const struct serving_lease *lease = &c->granules[g].lease;
         if (lease_is_takeover(lease) && lease->data_epoch.transfers == 0 && has_turn(c, g, turn))
             put(c, voter, &w, room, GRANT_TAKE_OVER,

@@ -105,6 +105,7 @@ void cluster_recall(struct cluster *c, struct cluster_kept *kept, uint32_t *item
     for (unsigned g = 0; g < granules_of(c); g++) {
         const struct data_epoch *data_epoch = &kept->granule[g].items;
 
+        granule_activate(c, g);
         if (data_epoch->number > 0 &&
             serving_lease_receive(&c->granules[g].lease, LEASE_ASKS_WITH_FILE, data_epoch))
             items[g] = l->items_id[g] = c->granules[g].lease.items_id;

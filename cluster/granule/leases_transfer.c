@@ -114,7 +114,7 @@ void leases_take_data_epochs(struct cluster *c, const struct message_sender *fro
 /* Asks each donor for the data epochs of the granules that it has transferred to this node. */
 void leases_fetch(struct cluster *c)
 {
-    for (unsigned g = 0; g < granules_of(c); g++) {
+    FOR_EACH_ACTIVE (c, g) {
         const struct holder *donor = leases_donor(c, g);
         bool first = donor->boots > 0;
         for (unsigned i = 0; first && i < g; i++)

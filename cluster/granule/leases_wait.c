@@ -207,6 +207,7 @@ void cluster_flushed(struct cluster *c)
     for (unsigned g = 0; standbys_exist(c) && g < granules_of(c); g++) {
         const struct holder *donor = &holders_at(c->table, g)->source;
 
+        granule_activate(c, g);
         if (donor->boots > 0 && cluster_life(c, donor) == HOLDER_DEAD) {
             c->granules[g].failover.stale_donor = *donor;
             c->granules[g].failover.offer = (struct claim){0};

@@ -13,11 +13,6 @@ static bool is_donor(const struct cluster *c, unsigned g)
     return c->granules[g].give != GIVE_NONE && c->granules[g].yielded.data_epoch.number > 0;
 }
 
-static unsigned granules_in_manifest(const struct cluster *c)
-{
-    return standbys_exist(c) ? granules_of(c) : 0;
-}
-
 static void fill_manifest_entry(const struct cluster *c, unsigned g, struct manifest_entry *entry)
 {
     const struct serving_lease *lease = &c->granules[g].lease;
@@ -40,7 +35,9 @@ static void fill_manifest_entry(const struct cluster *c, unsigned g, struct mani
 void cluster_manifest(const struct cluster *c, struct manifest_entry *manifest)
 {
     memset(manifest, 0, granules_of(c) * sizeof *manifest);
-    for (unsigned g = 0, count = granules_in_manifest(c); g < count; g++)
+    if (!standbys_exist(c))
+        return;
+    FOR_EACH_ACTIVE (c, g)
         fill_manifest_entry(c, g, &manifest[g]);
 }
 
@@ -56,7 +53,9 @@ void cluster_on_manifest_acked(struct cluster *c)
 {
     bool has_waited = false;
 
-    for (unsigned g = 0, count = granules_in_manifest(c); g < count; g++) {
+    if (!standbys_exist(c))
+        return;
+    FOR_EACH_ACTIVE (c, g) {
         has_waited |= is_unannounced(c, g);
         c->granules[g].failover.announced = c->granules[g].lease.data_epoch;
         c->granules[g].yielded.is_announced = true;
@@ -82,7 +81,9 @@ static bool is_untold(const struct cluster *c, unsigned g)
 
 bool cluster_is_recovering(const struct cluster *c)
 {
-    for (unsigned g = 0, count = granules_in_manifest(c); g < count; g++) {
+    if (!standbys_exist(c))
+        return false;
+    FOR_EACH_ACTIVE (c, g) {
         const struct failover *failover = &c->granules[g].failover;
 
         if (failover->promotion != PROMOTION_NONE || c->granules[g].pull == PULL_AWAITS_OFFER ||

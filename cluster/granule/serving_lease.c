@@ -95,6 +95,16 @@ int64_t serving_lease_until(const struct serving_lease_terms *terms, const struc
     return latest;
 }
 
+bool serving_leases_end_alike(const struct serving_lease_terms *terms, const struct serving_lease *a,
+                              const struct serving_lease *b)
+{
+    bool are_alike = a->state == b->state && a->bridge_us == b->bridge_us;
+
+    for (unsigned v = 0; v < terms->voters; v++)
+        are_alike &= until(terms, &a->answers[v]) == until(terms, &b->answers[v]);
+    return are_alike;
+}
+
 /* ---- the data epoch that this node asks for --------------------------- */
 
 static void forget_answers(struct serving_lease *lease)

@@ -135,6 +135,9 @@ bool serving_lease_lapse(const struct serving_lease_terms *, struct serving_leas
 void serving_lease_end(struct serving_lease *);
 /* Returns when the lease will expire if no voter answers any more, or 0 if there is no lease. */
 int64_t serving_lease_until(const struct serving_lease_terms *, const struct serving_lease *);
+/* A quick test for the usual case that both have the same grants, so that this time is the same. */
+bool serving_leases_end_alike(const struct serving_lease_terms *, const struct serving_lease *,
+                              const struct serving_lease *);
 
 struct grant_request serving_lease_question(const struct serving_lease_terms *, struct serving_lease *,
                                             unsigned granule, unsigned voter, int64_t now_us);

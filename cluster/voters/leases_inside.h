@@ -102,7 +102,8 @@ struct leases {
     bool keeps_keys;           /* see cluster_set_keeps_keys() */
     struct holder succeeded;   /* the last dead node of which this one has taken over a granule */
     int64_t succeeded_us;
-    unsigned awaited;       /* see cluster_awaited_granules() */
+    unsigned awaited;          /* see cluster_awaited_granules() */
+    struct grant_item *offers; /* room for those of one round */
     bool must_raise_epochs; /* cluster_raise_epochs() was called, and failover_raise_epochs() has not done it
                                yet */
     int64_t raise_us;       /* when it was called */

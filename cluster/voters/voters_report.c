@@ -41,7 +41,7 @@ static unsigned vouching(const struct cluster *c)
     uint32_t work = working(c);
     unsigned fewest = (unsigned)__builtin_popcount(work);
 
-    for (unsigned g = 0; g < granules_of(c); g++) {
+    FOR_EACH_ACTIVE (c, g) {
         const struct serving_lease *lease = &c->granules[g].lease;
         uint32_t vouch = lease_runs(lease) ? work & serving_lease_vouched(&l->terms, lease, now) : work;
 
@@ -61,7 +61,7 @@ static bool is_fragile(const struct cluster *c)
 
     for (unsigned s = 0; s < l->record.count; s++)
         living |= (uint32_t)(leases_who_has(c, s) != NULL) << s;
-    for (unsigned g = 0; g < granules_of(c); g++)
+    FOR_EACH_ACTIVE (c, g)
         if (lease_runs(&c->granules[g].lease))
             vouch &= serving_lease_vouched(&l->terms, &c->granules[g].lease, now);
     /* The last round stands for the crash of a node that is no voter. */
@@ -80,7 +80,7 @@ static void find_vouches(const struct cluster *c, int64_t until_us[VOTERS_MAX])
 
     for (unsigned s = 0; s < VOTERS_MAX; s++)
         until_us[s] = NEVER_US;
-    for (unsigned g = 0; g < granules_of(c); g++) {
+    FOR_EACH_ACTIVE (c, g) {
         const struct serving_lease *lease = &c->granules[g].lease;
 
         if (!lease_has_items(lease) || lease_is_takeover(lease)) /* a pending claim is not in the manifest */

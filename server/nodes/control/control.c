@@ -128,7 +128,7 @@ static void open_worker_msgs(struct control *c)
         open_worker_msg(c, &notices[i]);
     if (atomic_exchange(&c->has_flushed, false))
         cluster_flushed(c->cluster);
-    for (unsigned word = 0; word < GRANULES_MAX / 64; word++) {
+    for (unsigned word = 0; word * 64 < cluster_state(c->cluster)->view->rules.granules; word++) {
         /* Pairs with the release in control_pulled(). */
         uint64_t bits = atomic_exchange_explicit(&c->pulled[word], 0, memory_order_acquire);
 

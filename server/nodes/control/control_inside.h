@@ -55,7 +55,7 @@ struct cached_manifest {
     bool is_acked; /* the cluster knows that the standbys have it */
     bool is_recovering;
     unsigned quiet_turns;
-    struct manifest_entry entries[GRANULES_MAX];
+    struct manifest_entry *entries; /* for each granule */
 };
 
 struct control {
@@ -111,7 +111,10 @@ struct control {
         TERM_ELSEWHERE,
         TERM_RUNS,
         TERM_OVER
-    } terms[GRANULES_MAX]; /* of the granules, at the last check */
+    } terms[GRANULES_MAX];         /* of the granules, at the last check */
+    uint16_t served[GRANULES_MAX]; /* the granules of this node in the routes with served_version */
+    unsigned served_count;
+    uint64_t served_version;
     struct consistency_log consistency;
     struct consistency_signs signs;
     /* Before granules are given away, no node serves them for a moment. These are the routes before that,

@@ -97,6 +97,9 @@ static bool open_cluster(struct control *c, char *err, size_t err_len)
         return false;
     if (!read_opening(c, &options.opens_us, err, err_len))
         return false;
+    if (c->server->standby != NULL &&
+        (c->manifest.entries = calloc(options.rules.granules, sizeof *c->manifest.entries)) == NULL)
+        return false;
     c->cluster = cluster_new(&options, &self, real_transport_seam(c->transport), events_hooks(c));
     if (c->cluster != NULL)
         real_transport_attach(c->transport, cluster_user(c->cluster));
@@ -232,6 +235,7 @@ void control_free(struct server *server)
     secrets_free(&c->secrets);
     store_local_free(&c->local);
     mailbox_close(c);
+    free(c->manifest.entries);
     free(c);
 }
 

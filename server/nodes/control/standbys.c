@@ -1,6 +1,8 @@
 /* standbys.c - connects the cluster with replication: passes the manifest on, and fences failed standbys.
  *
  * The manifest is computed only after a change (cluster_take_changes()), and for new routes. */
+#include <stdlib.h>
+
 #include "server/base/check.h"
 #include "server/core/hooks.h"
 #include "server/nodes/control/control_inside.h"
@@ -45,11 +47,12 @@ static unsigned granules_of(const struct control *c)
     return cluster_state(c->cluster)->view->rules.granules;
 }
 
-/* Not inlined, because other turns should not pay for its large stack frame. */
-__attribute__((noinline)) static void check_unchanged(const struct control *c)
+static void check_unchanged(const struct control *c)
 {
-    struct manifest_entry entries[GRANULES_MAX];
+    struct manifest_entry *entries = malloc(granules_of(c) * sizeof *entries);
 
+    if (entries == NULL)
+        return;
     cluster_manifest(c->cluster, entries);
     for (unsigned g = 0, count = granules_of(c); g < count; g++) {
         const struct manifest_entry *is = &entries[g], *was = &c->manifest.entries[g];
@@ -59,6 +62,7 @@ __attribute__((noinline)) static void check_unchanged(const struct control *c)
         CHECK(is->transfer == was->transfer);
     }
     CHECK(cluster_is_recovering(c->cluster) == c->manifest.is_recovering);
+    free(entries);
 }
 
 /* Returns true if the standbys already have the current manifest. */

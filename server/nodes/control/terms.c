@@ -6,27 +6,47 @@
 #include "server/nodes/control/control_inside.h"
 #include "server/nodes/control/routes.h"
 
-static bool is_here(const struct routes *r, unsigned granule)
+static void follow_routes(struct control *c, const struct routes *r)
 {
-    return r->holders[granule] == ROUTE_HERE;
+    if (r->version == c->served_version)
+        return;
+    c->served_version = r->version;
+    c->served_count = 0;
+    for (unsigned g = 0; g < r->view->rules.granules; g++) {
+        if (r->holders[g] == ROUTE_HERE)
+            c->served[c->served_count++] = (uint16_t)g;
+        else
+            c->terms[g] = TERM_ELSEWHERE;
+    }
 }
 
 /* for a node that serves nothing: it only forwards requests, which needs no lease */
 enum { NOTHING_HELD_US = 1000 * 1000 * 1000 };
 
-/* Returns true if a granule that was served at the last check, and is still served, has lost its lease or
- * got it again since. Remembers the new states. */
-static bool has_changed(struct control *c, const struct routes *r)
-{
-    bool changed = false;
+struct lease_summary {
+    int64_t first_end_us;
+    bool runs; /* some lease */
+    /* A granule that was served at the last check, and is still served, has lost its lease or got it again.
+     */
+    bool has_changed;
+};
 
-    for (unsigned g = 0; g < r->view->rules.granules; g++) {
+/* Remembers the new states. */
+static struct lease_summary sum_up(struct control *c, int64_t now)
+{
+    struct lease_summary sum = {.first_end_us = now + NOTHING_HELD_US};
+
+    for (unsigned i = 0; i < c->served_count; i++) {
+        unsigned g = c->served[i];
         enum term was = c->terms[g];
 
-        c->terms[g] = !is_here(r, g) ? TERM_ELSEWHERE : c->until_us[g] != 0 ? TERM_RUNS : TERM_OVER;
-        changed |= was != TERM_ELSEWHERE && c->terms[g] != TERM_ELSEWHERE && was != c->terms[g];
+        c->terms[g] = c->until_us[g] != 0 ? TERM_RUNS : TERM_OVER;
+        sum.has_changed |= was != TERM_ELSEWHERE && was != c->terms[g];
+        sum.runs |= c->terms[g] == TERM_RUNS;
+        if (c->until_us[g] < sum.first_end_us)
+            sum.first_end_us = c->until_us[g];
     }
-    return changed;
+    return sum;
 }
 
 static bool is_holder(const struct routes *r)
@@ -53,8 +73,8 @@ void terms_look(struct control *c)
     const struct transport seam = real_transport_seam(c->transport);
     const struct routes *r = atomic_load(&c->server->routes); /* only this thread replaces the routes */
     struct clock_sample from;
-    int64_t now, least;
-    bool changed, runs = false;
+    struct lease_summary sum;
+    int64_t now;
 
     if (!cluster_is_bound(c->cluster)) {
         if (serving_is_strict(serving))
@@ -67,21 +87,17 @@ void terms_look(struct control *c)
         return;
     clock_sample_now(&from);
     now = seam.now_us(seam.ctx);
-    least = now + NOTHING_HELD_US;
-    if ((changed = has_changed(c, r)))
+    follow_routes(c, r);
+    sum = sum_up(c, now);
+    if (sum.has_changed)
         serving_lapsed(serving);
-    for (unsigned g = 0; g < r->view->rules.granules; g++) {
-        if (is_here(r, g) && c->until_us[g] < least)
-            least = c->until_us[g];
-        runs |= c->terms[g] == TERM_RUNS;
-    }
-    if (changed && !runs)
+    if (sum.has_changed && !sum.runs)
         c->cut_off_us = now;
-    if (changed || runs || cluster_is_stranded(c->cluster))
-        atomic_store_explicit(&serving->cut_off, !runs, memory_order_relaxed);
+    if (sum.has_changed || sum.runs || cluster_is_stranded(c->cluster))
+        atomic_store_explicit(&serving->cut_off, !sum.runs, memory_order_relaxed);
     else if (serving_is_cut_off(serving) && needs_no_lease(c, r))
         atomic_store_explicit(&serving->cut_off, false, memory_order_relaxed);
-    serving_extend(serving, &from, least > now ? least - now : 0);
+    serving_extend(serving, &from, sum.first_end_us > now ? sum.first_end_us - now : 0);
     /* a thread that reads `strict` as true then also sees the end of the leases */
     atomic_store_explicit(&serving->strict, true, memory_order_release);
 }

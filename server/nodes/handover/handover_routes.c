@@ -51,7 +51,7 @@ static void stretch_keep(struct server *server)
     if (h->usual_share == 0)
         return;
     for (unsigned g = 0; g < h->granules; g++)
-        share += r->view->owner[g] == r->self || r->holders[g] == ROUTE_HERE || h->leftovers[g];
+        share += (unsigned)((r->view->owner[g] == r->self) | (r->holders[g] == ROUTE_HERE) | h->leftovers[g]);
     if (share <= h->usual_share || clock_ticks_ms() >= h->stretched_until_ms)
         h->usual_share = 0;
     store_stretch_keep(server->store, h->usual_share > 0 ? share * 100 / h->usual_share - 99 : 0);

@@ -108,6 +108,29 @@ static void a_voter_is_not_protected_while_it_cannot_reach_another_one(void **st
     ends_without_loss(f);
 }
 
+static void a_calm_node_looks_only_at_its_own_granules(void **state)
+{
+    enum { STEPS = 100 };
+    struct fleet *f = with_standbys(MANY, 1);
+    struct cluster *c = f->nodes[0].cluster;
+    unsigned active = 0, changes = 0;
+
+    (void)state;
+    crash(f, MANY - 1, false);
+    calm_down(f);
+    fleet_run(f, 10 * FLEET_SECOND);
+    FOR_EACH_ACTIVE (c, g)
+        active++;
+    assert_int_equal(active, fleet_share(f, 0));
+    assert_true(cluster_take_changes(c));
+    for (unsigned i = 0; i < STEPS; i++) {
+        fleet_run(f, f->options.lease_us / STEPS);
+        changes += cluster_take_changes(c);
+    }
+    assert_in_range(changes, 3, 5); /* its own four rounds, but not those of the others */
+    ends_without_loss(f);
+}
+
 static unsigned another_than(unsigned a, unsigned b)
 {
     unsigned node = MANY - 1;
@@ -618,6 +641,7 @@ int main(void)
         cmocka_unit_test(the_standby_gets_all_granules_of_a_dead_node),
         cmocka_unit_test(a_node_knows_when_it_is_protected_again),
         cmocka_unit_test(a_voter_is_not_protected_while_it_cannot_reach_another_one),
+        cmocka_unit_test(a_calm_node_looks_only_at_its_own_granules),
         cmocka_unit_test(a_second_standby_waits_for_the_first),
         cmocka_unit_test(a_standby_that_was_fenced_does_not_harm_the_next_one),
         cmocka_unit_test(a_standby_that_was_refused_can_take_over_later),
