@@ -8,6 +8,7 @@
 #include "server/base/prefetch.h"
 #include "server/base/process/wrap.h"
 #include "server/herd/loads/fetching_row.h"
+#include "server/herd/loads/small_herds.h"
 
 enum {
     ROUNDS_MAX = 7,
@@ -40,6 +41,7 @@ struct fetching_rows {
     struct set sets[FETCHING_SETS];
     struct name names[FETCHING_SETS][FETCHING_WAYS]; /* under the lock of the set */
     struct pools pools;
+    struct small_herds small_herds;
     struct forgotten forgotten, forgotten_copies;
 };
 
@@ -455,13 +457,15 @@ static bool waits_for_itself(struct row *r, const struct fetching_by *by, instan
 }
 
 /* Returns true if the request has to wait for clients that are loading the key. */
-static bool must_wait(struct row *r, const struct fetching_by *by, bool own, instant *until)
+static bool must_wait(struct fetching *f, struct row *r, const struct fetching_by *by, bool own,
+                      instant *until)
 {
     if (r->stale.refuses && r->len > 0)
         return awaits_quiet(r, by, until);
     if (!(own && by->looks_twice) && awaits_old(r, by, until))
         return true;
-    if (!r->misses || !is_worth_waiting(r, by) || !are_enough(r, by, until))
+    if (!r->misses || !is_worth_waiting(r, by) || !are_enough(r, by, until) ||
+        small_herds_release(&f->rows->small_herds, r, by, until))
         return false;
     return !(own && waits_for_itself(r, by, until));
 }
@@ -513,7 +517,7 @@ enum fetching_answer fetching_missed(struct fetching *f, const struct fetching_b
         return FETCH_AGAIN;
     }
     is_free = pools_keep_free(f->pools, &r->pool, by);
-    if (may_wait && !is_free && must_wait(r, by, own, &miss->until)) {
+    if (may_wait && !is_free && must_wait(f, r, by, own, &miss->until)) {
         if (!by->waits)
             r->pool.joined_ms = (uint16_t)by->now.ms;
         return own ? FETCH_WAIT_FOR_ITSELF : FETCH_WAIT;
@@ -739,6 +743,7 @@ struct fetching_value fetching_stored(struct fetching *f, const struct fetching_
     if (!load_cases[v.state].ends_fetch)
         return v;
     CHECK(r != NULL && row_fetches(r) > 0);
+    small_herds_note_value(&f->rows->small_herds, by);
     if (v.sample.unmatched && !may_be_forgotten(f, by))
         pools_mark(f->pools, by->client, POOLS_UNMATCHED);
     own = row_find_sent(r, by->client);

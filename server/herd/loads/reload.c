@@ -1,11 +1,11 @@
 #include "server/herd/loads/reload.h"
 
 #include "server/herd/known_key.h"
+#include "server/herd/loads/small_herds.h"
 #include "server/herd/places.h"
 #include "server/herd/refresh.h"
 
 enum {
-    BURST_PART = 10, /* readers within a tenth of the load time count as simultaneous */
     /* So long the further fields of a hash may take. In a pool, only the time tells them from a write. */
     REST_MS = 250,
     REST_POOLED_MS = 20,
@@ -42,7 +42,7 @@ bool reload_choose(struct exec *x, const struct key *key, const struct known *k,
     if ((k->rule != NULL || v->spare > 0) && !reload_was_sent(x))
         recent_keys_note(&h->filled, key->hash, by->now);
     if (by->waiting == 0 || !waiters_choose_last(h->waiters, key->hash, key->db,
-                                                 v->last_miss.ms + v->sample.took.ms / BURST_PART + 1))
+                                                 v->last_miss.ms + v->sample.took.ms / HERD_BURST_PART + 1))
         return false;
     recent_keys_note(&h->filled, filler_of(x, key, k), by->now);
     return true;

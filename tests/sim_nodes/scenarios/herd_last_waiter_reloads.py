@@ -3,7 +3,7 @@ from machine import sleep
 from scenarios.common.herds import new_key
 
 SETUP = {"nodes": 2, "workers": 2, "options": {"herd-protect": "once* reload off; few* fetches 1; page*"}}
-LOAD, READERS = 0.2, 8
+LOAD, READERS, CROWD = 0.2, 8, 120
 
 
 class String:
@@ -105,15 +105,18 @@ def stampede(s, clients, key, apart=0.02, deletes=False):
     return sum(result() for result in results), clients[0].read(key)
 
 
-def without_rule(s, clients):
+def without_rule(s, k):
+    crowd = [String(s, k) for _ in range(CROWD)]
+    clients = crowd[:READERS]
     stampede(s, clients, new_key(s, "plain"))  # the node learns that clients fill such keys
-    assert stampede(s, clients, key := new_key(s, "plain")) == (4, "new")
+    assert stampede(s, clients, new_key(s, "plain"))[1] == "new"
+    assert stampede(s, crowd, key := new_key(s, "plain"), apart=0.001) == (4, "new")
     s.ask(1, "DEL", key)
     assert stampede(s, clients, key) == (READERS, "new")
     assert "readers of plain:* do not wait after a delete" in s.ask(2, "INFO", "herd")
     s.ask(1, "DEL", key)
     sleep(1)
-    assert stampede(s, clients, key) == (4, "new")
+    assert stampede(s, crowd, key, apart=0.001) == (4, "new")
 
 
 def play(s):
@@ -126,4 +129,4 @@ def play(s):
         assert stampede(s, clients, new_key(s, "once"))[0] == 1
         assert stampede(s, clients, new_key(s, "few")) == (2, "new")
         assert stampede(s, clients, new_key(s, "page"), deletes=True) == (2, None)
-        without_rule(s, clients)
+        without_rule(s, k)

@@ -1,0 +1,48 @@
+#include "server/herd/loads/small_herds.h"
+
+#include "server/herd/loads/fetching_row.h"
+
+enum {
+    READERS_MAX = 12,
+    PAUSE_MS = 10,
+    WASTED_PAUSES_MAX = 16,
+};
+
+/* Allows for a load that is a fifth quicker than usual. */
+static bool might_reload(const struct row *r, const struct fetching_by *by)
+{
+    return since(by->now, r->last_miss).ms > by->took.ms * 4 / 5 / HERD_BURST_PART + 1;
+}
+
+static bool pauses(struct small_herds *herds, const struct fetching_by *by, instant *until)
+{
+    instant end = after(by->waits ? by->began : by->now, (span){PAUSE_MS});
+
+    if (atomic_load_explicit(&herds->wasted_pauses, memory_order_relaxed) >= WASTED_PAUSES_MAX)
+        return false;
+    if (!is_before(by->now, end)) {
+        atomic_fetch_add_explicit(&herds->wasted_pauses, 1, memory_order_relaxed);
+        return false;
+    }
+    if (is_before(end, *until))
+        *until = end;
+    return true;
+}
+
+bool small_herds_release(struct small_herds *herds, const struct row *r, const struct fetching_by *by,
+                         instant *until)
+{
+    unsigned readers = row_fetches(r) + by->waiting + !by->waits;
+
+    if (by->copies || readers > READERS_MAX)
+        return false;
+    if (by->took.ms == 0)
+        return !pauses(herds, by, until);
+    return !by->waits && might_reload(r, by);
+}
+
+void small_herds_note_value(struct small_herds *herds, const struct fetching_by *by)
+{
+    if (by->took.ms == 0 && atomic_load_explicit(&herds->wasted_pauses, memory_order_relaxed) > 0)
+        atomic_store_explicit(&herds->wasted_pauses, 0, memory_order_relaxed);
+}
