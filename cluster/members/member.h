@@ -12,7 +12,7 @@
  * (3) If a node was paused, it does not blame other nodes for missing answers during that time.
  * (4) A node tries to reach failed members as long as it knows them, and seeds for ever.
  * (5) The size of everything is limited, and refused requests are counted.
- * cluster/DESIGN.md describes the whole protocol. */
+ * cluster/DESIGN.md says what Corral adds to SWIM. */
 #ifndef CORRAL_MEMBER_H
 #define CORRAL_MEMBER_H
 
