@@ -91,7 +91,7 @@ static void end_joint(struct worker *w, struct session *s, enum ending ending)
 {
     (void)w;
     (void)ending;
-    s->holding &= ~(unsigned)HOLDS_JOINT;
+    s->holding &= ~(unsigned)(HOLDS_JOINT | HOLDS_SPLIT_TAG);
 }
 
 static void end_slow_job(struct worker *w, struct session *s, enum ending ending)

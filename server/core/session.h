@@ -95,6 +95,8 @@ enum session_holds {
     HOLDS_JOINT = 1 << 7,    /* its script needs keys of several nodes; joint/joint.h */
     HOLDS_SLOW_JOB = 1 << 8, /* another thread works for it; push/slow_job.h */
     HOLDS_SCAN = 1 << 9,     /* its SCAN waits for the joint node; joint/joint_scan.h */
+    /* With HOLDS_JOINT: the only reason is that its hash tag is split. */
+    HOLDS_SPLIT_TAG = 1 << 10,
     HOLDS_OF_REQUEST = HOLDS_FILL | HOLDS_POP | HOLDS_WRITE | HOLDS_GATHER | HOLDS_TRACE | HOLDS_FORWARDS |
                        HOLDS_JOINT | HOLDS_SLOW_JOB | HOLDS_SCAN
 };

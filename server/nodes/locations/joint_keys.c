@@ -8,6 +8,7 @@
 #include <xxhash.h>
 
 #include "server/base/check.h"
+#include "server/nodes/locations/tag_returns.h"
 
 uint64_t joint_keys_new_host(const struct joint_keys *j)
 {
@@ -62,21 +63,17 @@ size_t joint_keys_make_id(uint8_t id[1 + STORE_KEY_MAX], uint8_t db, struct slic
     return 1 + name.len;
 }
 
-static size_t cell_of(struct slice tag)
-{
-    return XXH3_64bits(tag.data, tag.len) % TAG_CELLS;
-}
-
 void joint_keys_count(struct joint_keys *j, _Atomic uint32_t *all, const uint8_t *id, size_t len,
                       uint32_t more)
 {
-    struct slice name = joint_keys_name_in(id, len), tag = slot_tag_of(name);
+    struct slice name = joint_keys_name_in(id, len);
+    uint64_t tag = tag_hash_of(name);
     uint32_t in_slot = atomic_fetch_add(&j->in_slot[slot_of_key(name)], more);
     uint32_t before = atomic_fetch_add(all, more);
 
     CHECK(more == 1 || (in_slot > 0 && before > 0));
-    if (tag.len > 0)
-        atomic_fetch_add(&j->with_tag[cell_of(tag)], more);
+    if (tag != 0)
+        atomic_fetch_add(&j->with_tag[tag % TAG_CELLS], more);
     atomic_fetch_add(&j->version, 1);
 }
 
@@ -89,9 +86,9 @@ bool joint_keys_in_slot(const struct joint_keys *j, unsigned slot)
 
 bool joint_keys_tag_is_split(const struct joint_keys *j, struct slice name)
 {
-    struct slice tag = slot_tag_of(name);
+    uint64_t tag = tag_hash_of(name);
 
-    return tag.len > 0 && j->with_tag[cell_of(tag)] != 0 && joint_keys_in_slot(j, slot_of_key(name));
+    return tag != 0 && j->with_tag[tag % TAG_CELLS] != 0 && joint_keys_in_slot(j, slot_of_key(name));
 }
 
 uint64_t joint_keys_version(const struct joint_keys *j)

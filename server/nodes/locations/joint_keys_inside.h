@@ -1,4 +1,4 @@
-/* joint_keys_inside.h - shared only by joint_keys.c, joint_keys_away.c and joint_keys_guests.c */
+/* joint_keys_inside.h - shared only by joint_keys*.c and tag_returns.c */
 #ifndef CORRAL_JOINT_KEYS_INSIDE_H
 #define CORRAL_JOINT_KEYS_INSIDE_H
 
@@ -71,10 +71,18 @@ struct recall {
     uint64_t asks; /* at that time */
 };
 
+struct tag_return {
+    _Atomic int64_t used_ms, needed_ms;
+    _Atomic int64_t until_ms; /* end of the return */
+    _Atomic unsigned doublings;
+};
+
 struct joint_keys {
     _Atomic uint32_t away_len, guests_len;
     _Atomic uint32_t in_slot[SLOTS];
     _Atomic uint32_t with_tag[TAG_CELLS]; /* by a hash of the tag that is independent of its slot */
+    struct tag_return tag_returns[TAG_CELLS];
+    _Atomic int64_t tag_returns_until_ms;
     _Atomic uint64_t version, returns;
     _Atomic int64_t closed_until_ms[GRANULES_MAX];
     _Atomic int64_t priority_until_ms[JOINT_KEYS_WAITERS];

@@ -242,6 +242,8 @@ static struct plan choose(struct exec *x, struct entry *e)
         return (struct plan){.where = PLAN_NODE, .of_one_key = f->of_one_key};
     if (f != NULL && f->ask->tries > 0)
         keys_each(x, e->command, &e->request, doubt, x);
+    if ((x->session->holding & HOLDS_SPLIT_TAG) && !keys_of_script_are_split(x, e->command, &e->request))
+        x->session->holding &= ~(unsigned)(HOLDS_JOINT | HOLDS_SPLIT_TAG);
     plan = plan_of(x, e, f != NULL);
     if (goes_last && plan.where != PLAN_REFUSED)
         plan = postponed(x, plan);

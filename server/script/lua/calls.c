@@ -158,8 +158,7 @@ static void note_guest(void *arg, struct slice name)
     if (d.all || !joint_is_guest(run->x, name))
         return;
     run->seen_guests |= bit;
-    if (!run->restarts || run->has_written)
-        joint_note_script(run->x, false);
+    joint_note_guest(run->x, name, run->restarts && !run->has_written);
 }
 
 /* Brings the keys if other nodes serve them. Returns why the script cannot use them, or NULL. */
@@ -182,6 +181,7 @@ static const char *refused_in_cluster(struct interpreter *i, const struct comman
                "send it by itself, or use the cluster-client-port, where it means that "
                "node alone";
     if (i->run.everywhere != EVERYWHERE_REFUSED) {
+        joint_note_call(x, c, rq);
         everywhere_now_begin(i->run.everywhere, command, rq);
         if (!restarts && routes->holders[0] != ROUTE_HERE) {
             joint_keys_note_script(x->server->joint_keys, i->run.rq->argv[1]);
@@ -191,6 +191,8 @@ static const char *refused_in_cluster(struct interpreter *i, const struct comman
     }
     if (!(c->flags & CMD_PUBSUB))
         keys_place(x, c, rq, &place);
+    if (place.some)
+        joint_note_call(x, c, rq);
     if (place.joint_keys)
         keys_each(x, c, rq, note_guest, &i->run);
     are_here = !place.some || (!place.many_holders && place.holder == ROUTE_HERE);

@@ -425,6 +425,13 @@ bool joint_ready(struct exec *x, const struct command *c, const struct request *
         joint_wait(x, c, rq);
         return false;
     }
+    if (joint_holds_back(x, c, rq)) {
+        if (x->asked != NULL)
+            x->asked->status = PEER_NOT_MINE;
+        else
+            joint_wait(x, c, rq);
+        return false;
+    }
     s = joint_look_for_all(x, c, rq, NULL);
     if (s.all)
         counter_add(x->counters, joint_requests, 1);
@@ -466,6 +473,8 @@ bool joint_may_run(struct exec *x, const struct command *c, const struct request
     links->joint->placed.command = c;
     links->joint->placed.request = rq;
     links->joint->placed.version = joint_keys_version(j);
+    links->joint->placed.tag =
+        command_is_script(c) || c->asks == ASK_BY_QUEUE ? joint_common_tag(x, c, rq) : 0;
     if (joint_script_waits(x, c, rq))
         return false;
     if (((may_bring && !routes_all_here(x->server, r)) || r->pulls) && needs_all_nodes(x, c) &&

@@ -59,9 +59,11 @@ bool joint_ready(struct exec *x, const struct command *command, const struct req
 bool joint_keeps_declared(struct exec *x, const struct command *command, const struct request *rq);
 /* Returns true if the key belongs to another node, but is here. */
 bool joint_is_guest(const struct exec *x, struct slice name);
-/* Remembers that the running script needs undeclared keys of other nodes. From now on, it runs at the joint
- * node from the start. `restarts`: it has not written anything yet. */
-void joint_note_script(struct exec *x, bool restarts);
+/* The running script uses a guest that it has not declared, so this stays longer. If the script cannot start
+ * again, its next runs begin at the joint node, unless the guest has the hash tag of the declared keys. */
+void joint_note_guest(struct exec *x, struct slice name, bool restarts);
+/* Call it for each command of a script that has keys or asks all nodes. */
+void joint_note_call(struct exec *x, const struct command *command, const struct request *rq);
 /* Call it at the last moment at which a script can start again, if it may use undeclared keys. These usually
  * have the hash tag of the declared ones. If this tag is split, the script goes to the joint node, and waits
  * there like a late script. Returns false if it has to start again. The caller has the turn (gate.h), so no

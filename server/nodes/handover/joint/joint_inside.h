@@ -4,6 +4,7 @@
  *   joint_question.c  questions between nodes, and the items in their answers
  *   joint_home.c      the other side: sends keys away, and takes them back
  *   joint_script.c    brings keys that a script, or SORT, has not declared
+ *   joint_tags.c      finds out which hash tags are still needed at the joint node
  *   read_ahead.c      adds the keys that the script will probably need next
  *   hosting.c         kept keys at the joint node, with the option standby
  *   joint_tidy.c      gives back what is not needed any more */
@@ -25,6 +26,7 @@ struct joint_state {
         const struct command *command;
         const struct request *request;
         uint64_t version;
+        uint64_t tag; /* joint_common_tag() of a script or EXEC */
     } placed;
 };
 
@@ -124,6 +126,14 @@ void joint_call_back(struct worker *w);
 /* The same for noted keys if this node serves granule 0 itself. Call it between requests. */
 void joint_call_back_here(struct worker *w);
 bool joint_any_key(void *arg, uint8_t db, struct slice name);
+
+/* ---- joint_tags.c ---- */
+
+/* Returns tag_hash_of() if it is the same for all keys of the request, or else 0. */
+uint64_t joint_common_tag(struct exec *x, const struct command *c, const struct request *rq);
+/* Notes which hash tags a joint request uses. Returns true if it must borrow nothing, because its tag is on
+ * its way home. */
+bool joint_holds_back(struct exec *x, const struct command *c, const struct request *rq);
 
 /* ---- joint_tidy.c ---- */
 

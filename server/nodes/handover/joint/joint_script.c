@@ -9,6 +9,7 @@
 #include "server/nodes/handover/joint/joint_inside.h"
 #include "server/nodes/handover/joint/read_ahead.h"
 #include "server/nodes/locations/joint_keys.h"
+#include "server/nodes/locations/tag_returns.h"
 #include "server/push/park.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/lend.h"
@@ -245,11 +246,11 @@ static bool start_again(struct exec *x, span pause)
 
 /* Lets the script start again at the joint node. Only scripts there wait for other nodes while they run
  * alone, because two scripts at two nodes could otherwise wait for each other. */
-static enum joint_bring go_to_joint_node(struct exec *x, bool restarts)
+static enum joint_bring go_to_joint_node(struct exec *x, bool is_for_tag)
 {
-    if (!restarts || !start_again(x, (span){0}))
+    if (!start_again(x, (span){0}))
         return JOINT_REFUSED;
-    x->session->holding |= HOLDS_JOINT;
+    x->session->holding |= HOLDS_JOINT | (is_for_tag ? HOLDS_SPLIT_TAG : 0);
     return JOINT_STARTS_AGAIN;
 }
 
@@ -269,7 +270,7 @@ enum joint_bring joint_connect(struct exec *x, bool restarts)
         return JOINT_REFUSED;
     /* A script that cannot start again asks from here. Its next runs go to the joint node. */
     if (node != ROUTE_HERE && restarts)
-        return go_to_joint_node(x, restarts);
+        return go_to_joint_node(x, false);
     x->worker->links->joint->scripts_ask_all |= !restarts;
     /* While a key is on its way to this node, neither this node nor the previous one has it. So the script
      * waits until all keys have arrived. But other requests may bring more keys all the time, so it does not
@@ -285,7 +286,8 @@ bool joint_is_guest(const struct exec *x, struct slice name)
     return joint_keys_is_guest(x->server->joint_keys, x->db, name);
 }
 
-void joint_note_script(struct exec *x, bool restarts)
+/* From now on, the running script goes to the joint node from the start. */
+static void note_script(struct exec *x, bool restarts)
 {
     const struct request *rq = x->worker->links->joint->placed.request;
 
@@ -295,6 +297,29 @@ void joint_note_script(struct exec *x, bool restarts)
     joint_keys_note_script(x->server->joint_keys, rq->argv[1]);
     if (!restarts)
         joint_keys_note_late_script(x->server->joint_keys, rq->argv[1]);
+}
+
+/* Returns true if all declared keys of the running script have this tag, and it is split. The script need not
+ * be noted then, because joint_script_may_write() covers it for just as long as the tag is split. */
+static bool is_own_split_tag(const struct exec *x, uint64_t tag)
+{
+    const struct joint_state *state = x->worker->links->joint;
+
+    return state->placed.command != NULL && tag != 0 && tag == state->placed.tag &&
+           keys_of_script_are_split(x, state->placed.command, state->placed.request);
+}
+
+void joint_note_guest(struct exec *x, struct slice name, bool restarts)
+{
+    uint16_t home = home_of(x, name);
+    struct clock_sample now;
+
+    clock_sample_now(&now);
+    if (home < ROUTE_HERE)
+        (void)joint_keys_needs(x->server->joint_keys, x->db, name,
+                               &x->worker->routes.routes->view->members[home].id, &now, x->steady);
+    if (!restarts && !is_own_split_tag(x, tag_hash_of(name)))
+        note_script(x, false);
 }
 
 /* Returns true if other nodes may still need items of this one. They get none while a script runs here. */
@@ -320,6 +345,7 @@ enum blocker {
     BLOCKER_MOVES,  /* slots are changing their node */
     BLOCKER_LINK,   /* a link is being replaced, or the joint node is not known yet */
     BLOCKER_FLUSH,  /* a home takes its keys back for a flush */
+    BLOCKER_RETURN, /* the keys of its hash tag are on their way home */
     BLOCKER_STANDBY /* an answer with keys waits for the standby, and no worker would send it */
 };
 
@@ -391,6 +417,9 @@ bool joint_script_may_write(struct exec *x)
         !keys_of_script_are_split(x, links->joint->placed.command, links->joint->placed.request) ||
         has_origins(x) || !joint_node(x->worker, &node))
         return true;
+    if (node == ROUTE_HERE && tag_returns_now(x->server->joint_keys, links->joint->placed.tag, x->steady) &&
+        waits_for_blocker(x, BLOCKER_RETURN))
+        return false;
     if (node == ROUTE_HERE)
         return !waits_for_blocker(x, script_blocker(x));
     if (node == ROUTE_NOBODY)
@@ -398,7 +427,7 @@ bool joint_script_may_write(struct exec *x)
     if (link_is_bad(links_find(links, node)) || (s->holding & HOLDS_JOINT) ||
         !park(x, (span){option_live(x->options, cluster_forward_timeout)}, (span){0}))
         return true;
-    s->holding |= HOLDS_JOINT;
+    s->holding |= HOLDS_JOINT | HOLDS_SPLIT_TAG;
     return false;
 }
 
@@ -433,14 +462,17 @@ enum joint_bring joint_bring(struct exec *x, const struct command *c, const stru
 {
     span rest = {REST_ATTEMPTS * bring_ms(x)};
     uint16_t node;
+    bool is_for_tag;
 
     if ((x->session->redirects && !are_own_keys(x, c, rq)) || !joint_node(x->worker, &node) || has_origins(x))
         return JOINT_REFUSED;
-    joint_note_script(x, restarts);
+    is_for_tag = is_own_split_tag(x, joint_common_tag(x, c, rq));
+    if (!is_for_tag || (node != ROUTE_HERE && !restarts))
+        note_script(x, restarts);
     if (x->session->redirects)
         ahead = NULL;
     else if (node != ROUTE_HERE && restarts)
-        return go_to_joint_node(x, restarts);
+        return go_to_joint_node(x, is_for_tag);
     counter_add(x->counters, joint_undeclared, 1);
     if (restarts && has_waited_enough(x, c, rq)) {
         if (try_to_bring(x, c, rq, ahead, rest))

@@ -15,6 +15,7 @@
 #include "server/nodes/control/routes.h"
 #include "server/nodes/handover/joint/joint_inside.h"
 #include "server/nodes/locations/joint_keys.h"
+#include "server/nodes/locations/tag_returns.h"
 #include "server/nodes/remote/ask/tracked.h"
 #include "server/nodes/handover/joint/hosting.h"
 #include "server/nodes/locations/move_notes.h"
@@ -29,6 +30,8 @@ enum {
     FULL_IDLE_MS = 50,
     FULL_BYTES_PER_MS = 128 * 1024,
     FULL_LOOKED_THROUGH = 4096,
+    RETURN_LOOKED_THROUGH = 32768, /* while requests wait for the return of a hash tag */
+    RETURN_PART = 4,               /* they wait for at most this part of cluster-forward-timeout */
     SILENCES = 10, /* a joint node has gone if it is silent for this multiple of cluster-lease-ms */
 };
 
@@ -45,11 +48,17 @@ static bool has_gone(void *arg, const struct node_id *recipient)
 /* The guests of one turn that are not needed any more. */
 struct tidying {
     struct worker *worker;
-    bool all;     /* this node is not the joint node any more */
-    bool is_full; /* of unevictable items */
+    bool all;            /* this node is not the joint node any more */
+    bool is_full;        /* of unevictable items */
+    bool begins_returns; /* of hash tags */
     struct question *spared, *lost;
     uint64_t homes; /* a bit for each home of a guest, by the last bits of its index */
 };
+
+static bool leaves_at_once(const struct tidying *t, struct slice name)
+{
+    return t->all || tag_returns_now(t->worker->server->joint_keys, tag_hash_of(name), t->worker->steady);
+}
 
 /* Decides what to do with a key of another node: keep it, give it back, or delete it because its node does
  * not rely on this one any more. */
@@ -62,9 +71,13 @@ static bool tidy(void *arg, uint8_t db, struct slice name, const struct node_id 
 
     if (state == GUEST_COMES || holder >= ROUTE_HERE)
         return false;
+    if (t->begins_returns)
+        tag_returns_begin(
+            t->worker->server->joint_keys, tag_hash_of(name), t->worker->steady,
+            (span){option_live(t->worker->exec.options, cluster_forward_timeout) / RETURN_PART});
     if (state == GUEST_NOT || !node_id_equals(&r->view->members[holder].id, home))
         question_add(&t->lost, t->worker, holder, db, name);
-    else if (t->all ||
+    else if (leaves_at_once(t, name) ||
              !is_before(t->worker->steady, after(needed, (span){t->is_full ? FULL_IDLE_MS : IDLE_MS})))
         question_add(&t->spared, t->worker, holder, db, name);
     t->homes |= (uint64_t)1 << holder % 64;
@@ -123,7 +136,8 @@ static void send_spared(struct worker *w, struct question *q, const struct tidyi
     while (idle != NULL && key_name_cut(&keys, &db, &name)) {
         struct key key = store_key_in(w->server->store, db, name);
 
-        if (t->all || is_idle(w, &key, joint_keys_needed(w->server->joint_keys, db, name), t->is_full))
+        if (leaves_at_once(t, name) ||
+            is_idle(w, &key, joint_keys_needed(w->server->joint_keys, db, name), t->is_full))
             question_key(idle, db, name);
     }
     if (idle != NULL)
@@ -143,10 +157,13 @@ static void tidy_up(struct worker *w)
     struct question *q, *next;
 
     clock_sample_now(&now);
+    t.begins_returns = tag_returns_are_pending(w->server->joint_keys, w->steady) &&
+                       w->routes.routes->view->moving == 0 && !pause_is_on_kept_keys(w->server, w->steady);
     joint_keys_look_through(w->server->joint_keys,
-                            t.all       ? UINT_MAX
-                            : t.is_full ? FULL_LOOKED_THROUGH
-                                        : LOOKED_THROUGH,
+                            t.all              ? UINT_MAX
+                            : t.begins_returns ? RETURN_LOOKED_THROUGH
+                            : t.is_full        ? FULL_LOOKED_THROUGH
+                                               : LOOKED_THROUGH,
                             tidy, &t);
     for (uint16_t i = 0; i < w->routes.routes->view->member_count; i++) {
         if ((t.homes >> i % 64 & 1) && i != w->routes.routes->self) {
