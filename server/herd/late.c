@@ -14,7 +14,7 @@
 
 bool protect_has_missed(const struct exec *x, const struct key *key)
 {
-    return protect_was_missed_elsewhere(x) || open_misses_has(x->worker, key->hash) ||
+    return protect_was_missed_elsewhere(x) || open_misses_has(x->worker, key->hash, false) ||
            misses_find(misses_owner(x->session, x->asked), key->hash, places_owner(x)) != NULL;
 }
 
@@ -94,6 +94,7 @@ static bool take_miss(struct exec *x, const struct key *key, struct fetching_by 
     by->clears = by->own == OWN_FRESH && miss->when == miss->cleared && miss->cleared != 0 &&
                  !fetching_was_dropped(by, miss->drops);
     by->missed_twice = miss->streak > 1;
+    by->has_rival = by->missed_twice && open_misses_has(x->worker, key->hash, true);
     by->own_age = since(by->now, miss->at);
     by->old_age = since(by->now, miss->old_at);
     by->own_dropped = fetching_was_dropped(by, miss->drops);
@@ -198,6 +199,7 @@ enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, str
     struct fetching_by by;
     struct miss miss;
     struct known k;
+    enum load_cached cached = is_there ? CACHED_SAME : edit->found ? CACHED_OTHER : CACHED_NOTHING;
     enum load_action action;
     bool own, accepts, is_shared;
 
@@ -231,11 +233,7 @@ enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, str
     }
     if (load_cases[v.state].ends_fetch)
         learn(x, edit, &k, &v);
-    action = load_decide(v.state,
-                         is_there      ? CACHED_SAME
-                         : edit->found ? CACHED_OTHER
-                                       : CACHED_NOTHING,
-                         v.late);
+    action = load_decide(v.state, cached, v.late);
     accepts = action == VALUE_STORE;
     if (own || load_cases[v.state].ends_fetch) {
         uint32_t took = note_took(x, &k, &v, own ? &miss : NULL);

@@ -107,6 +107,7 @@ void miss_add(const struct worker *w, struct miss *at, const struct miss *miss)
     if (before.old_at.ms != 0 && is_answered(f, &before))
         at->old_at = (instant){0};
     at->streak = before.streak + 1;
+    at->rereads = before.rereads || (before.streak > 0 && !overtaken);
     at->first_at = before.first_at;
     at->drops = before.drops;
     at->count = before.count + 1;
@@ -127,6 +128,7 @@ bool miss_take(const struct worker *w, struct miss *at, struct miss *taken)
 
     *taken = *at;
     at->streak = 0;
+    at->rereads = false;
     at->lapses =
         after(w->steady, (span){since(w->steady, at->first_at).ms * FETCHING_LOST_AFTER + LAPSE_MIN_MS});
     if (--at->count == 0 || !miss_is_recent(w, taken))

@@ -32,6 +32,7 @@ struct miss {
     uint8_t db;
     bool here;    /* it is recorded with its key, so `when` and `drops` count */
     bool several; /* there was more than one */
+    bool rereads; /* two of the streak had no change between them, like those of a lock's holder */
 };
 
 /* Adds a miss to those of its key and client, or puts it into a free place. */

@@ -29,8 +29,8 @@ bool open_misses_get(const struct worker *w, uint64_t key, uint64_t client, stru
 void open_misses_put(const struct worker *w, const struct miss *miss);
 void open_misses_remove(const struct worker *w, uint64_t key, uint64_t client);
 
-/* Returns true if any client has missed the key. */
-bool open_misses_has(const struct worker *w, uint64_t key);
+/* Returns true if any client has missed the key, or with `twice`, if its miss has `rereads`. */
+bool open_misses_has(const struct worker *w, uint64_t key, bool twice);
 /* Removes the misses of all clients, and passes those to `visit` that have not timed out. */
 void open_misses_extract(const struct worker *w, uint64_t key,
                          void (*visit)(void *arg, const struct miss *miss), void *arg);

@@ -115,8 +115,7 @@ static uint32_t tag_at(const struct fetching *f, uint64_t key, unsigned way)
     return atomic_load_explicit(&f->tags[key % FETCHING_SETS], memory_order_relaxed) >> 8 * way & 0xff;
 }
 
-/* Returns NULL if no client loads the key. The rows of a set fill many cache lines, so the tags come first.
- */
+/* Returns NULL if no client loads the key. The rows fill many cache lines, so the tags come first. */
 static struct row *row_of(struct fetching *f, uint64_t key)
 {
     for (unsigned i = 0; i < FETCHING_WAYS; i++) {
@@ -188,8 +187,7 @@ static void leave_to_forgotten(struct fetching *f, const struct row *r, instant 
     fetching_forget(f, r->key, load, r->copies, now);
 }
 
-/* Readers stop waiting for a fetch after by->lost_after. It still counts for as long as its value may come.
- */
+/* Readers stop waiting for a fetch after by->lost_after. It still counts while its value may come. */
 static void forget_lost(struct fetching *f, struct row *r, const struct fetching_by *by)
 {
     int64_t idle_ms = since(by->now, r->last_miss).ms, horizon_ms = stale_horizon(r, by).ms;
@@ -228,8 +226,7 @@ static struct row *find(struct fetching *f, const struct fetching_by *by)
     return end_if_quiet(f, r) ? NULL : r;
 }
 
-/* Returns the row that remembers the key, or else a free one, or else the one whose last miss is the oldest.
- */
+/* Returns the row that remembers the key, or else a free one, or else the one with the oldest last miss. */
 static unsigned choose_way(struct fetching *f, const struct fetching_by *by)
 {
     const struct set *set = set_of(f, by->key);
@@ -667,8 +664,7 @@ static bool was_sent_twice(const struct row *r, int own)
     return false;
 }
 
-/* Says what the value shows about the key and its kind. `twice`: its client has probably read the key twice.
- */
+/* Says what the value shows about the key and its kind. `twice`: its client has probably read it twice. */
 static void measure(struct row *r, const struct fetching_by *by, bool twice, struct fetching_value *v)
 {
     struct fill_sample *s = &v->sample;

@@ -86,6 +86,7 @@ struct fetching_by {
     enum own_lock lock;
     enum fetching_own own;
     bool missed_twice; /* at least two of these misses came after the connection's last value */
+    bool has_rival;    /* and another connection seems to hold a lock for this key, too */
     bool clears;       /* OWN_FRESH, but this transaction has deleted the key before it stores it */
     span own_age;      /* the time since the last of these misses */
     span old_age;      /* for OWN_MIXED: the time since its last miss before the change */

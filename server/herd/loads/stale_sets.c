@@ -200,7 +200,8 @@ static bool may_be_pooled(const struct stale_guard *g, const struct fetching_by 
  * least half of the usual time, and the old fetches must be overdue by as much. */
 static bool is_from_lock_holder(const struct row *r, const struct fetching_by *by, unsigned marks)
 {
-    if (marks != 0 || by->pooled || r->stale.unmatched || !by->trusts || by->lock == OWN_LOCK_NONE)
+    if (marks != 0 || by->pooled || r->stale.unmatched || !by->trusts || by->lock == OWN_LOCK_NONE ||
+        by->has_rival) /* each process may have its own lock, whose slow holder has changed connections */
         return false;
     return r->lock_passed && !r->answered && by->missed_twice && by->own == OWN_FRESH && !by->own_dropped &&
            by->own_age.ms >= by->brief.ms / 4 && row_age(r->stale.old_ms, by->now) >= by->brief.ms * 3 / 4;

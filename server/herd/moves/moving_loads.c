@@ -231,6 +231,7 @@ static void take_miss(struct arrival *a, const struct load_entry *entry)
     miss.key = a->key->hash;
     miss.db = a->key->db;
     miss.here = true;
+    miss.rereads = miss.streak > 1;
     miss.when = entry->is_overtaken ? 0 : a->changed;
     miss.moved = misses_moved(a->worker, key_slice(a->key));
     miss.drops = drops_before(a, miss.drops, miss.first_at);

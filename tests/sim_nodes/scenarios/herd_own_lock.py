@@ -98,11 +98,32 @@ def only_seems_unshared(s, site):
         assert s.ask(1, "EXISTS", key) == 0, (is_pool, pause)
 
 
+def slow_holder_changes_connection(s):
+    """Each process has its own lock, and a pool that has needed only one connection so far."""
+    def load(cache, key):
+        assert [cache("GET", key), cache("GET", key)] == [None, None]
+        sleep(LOAD)
+        cache("SET", key, "old")
+
+    first, second, other_process = (s.client(1) for _ in range(3))
+    for cache in [first, other_process] * 3:
+        load(cache, new_key(s, "local"))
+        sleep(1)
+    key = new_key(s, "local")
+    assert [first("GET", key), first("GET", key)] == [None, None]
+    load(other_process, key)
+    s.ask(1, "DEL", key)
+    sleep(LOAD)
+    load(second, key)  # two readers queue up for the lock, and then its holder stores the old row
+    assert s.ask(1, "EXISTS", key) == 0
+
+
 def threads_need_no_setting(s, site):
     site.stampede(1)  # the node learns from it
     for _ in range(2):  # the first loader still has an open miss from the last stampede
         sleep(1)
-        assert site.stampede(1)[0] <= 2
+        queries = site.stampede(1)[0]
+        assert queries <= 2 or (queries < READERS and "seem to lock threads" in advice(s)), queries
     for edits in 1, 2, 1, 2, 2, 1:
         sleep(4)
         queries, slowest = site.stampede(edits)
@@ -134,3 +155,4 @@ def play(s):
             queries, slowest = site.stampede(edits)
             assert queries == edits and slowest < (edits + 0.5) * LOAD, (kind, edits, queries, slowest)
         loses_its_lock(s, site)
+    slow_holder_changes_connection(s)
