@@ -25,14 +25,14 @@ class Caller:
     """`connection` is a number that changes with each connection. Each one begins with the requests of `greeting`."""
     numbers = itertools.count(1)
 
-    def __init__(self, workload, dice, greeting):
-        self.workload, self.dice, self.greeting, self.socket = workload, dice, greeting, None
+    def __init__(self, workload, dice, greeting, alias=0):
+        self.workload, self.dice, self.greeting, self.alias, self.socket = workload, dice, greeting, alias, None
 
     def connect(self):
         while self.socket is None:
             self.host = self.dice.choice(self.workload.hosts)
             try:
-                self.socket = machine.connect((self.host, PORT), PATIENCE)
+                self.socket = machine.connect((self.host, PORT), PATIENCE, self.alias)
                 self.file, self.connection = self.socket.makefile("rb"), next(self.numbers)
                 for words in self.greeting:
                     self.socket.sendall(resp(*words))
@@ -82,8 +82,8 @@ class Callers(Workload):
         self.plan, self.dice = self.weather.plan, random.Random("%s %d" % (self.NAME, self.seed))
         self.calls, self.failed = [], []
 
-    def caller(self, *greeting):
-        return Caller(self, random.Random(self.dice.random()), greeting)
+    def caller(self, *greeting, alias=0):
+        return Caller(self, random.Random(self.dice.random()), greeting, alias)
 
     def violations(self, upsets):
         return (self.wrong(upsets) + value_history.needless_errors(self.failed, self.weather.faulty, self.plan.is_full) +

@@ -11,9 +11,10 @@ from herd_history import FILL, QUERY, load_time, not_taken_over, old_versions, r
 from history import DEL, GET, MISS, OK
 from machine import Thread, sleep
 
-RULE = "ruled:* park 2000 lease 1000; page:*; soft:* deletes soft"
+RULE = "ruled:* park 2000 lease 1000; page:*; soft:* deletes soft; fixed:* addresses fixed"
 # Each seed has about half of these. README.md explains them.
-FEATURES = ["timestamps", "shared", "pools", "slow keys", "expiry", "deletes", "disconnects", "soft deletes", *HABITS]
+FEATURES = ["timestamps", "shared", "pools", "slow keys", "expiry", "deletes", "disconnects", "soft deletes", *HABITS,
+            "fixed addresses"]
 READERS = 20
 HANDFUL = 14    # queries without a rule: 8 for a new kind of key, and 2 and 4 more if the value is late
 PAUSE = 1.5     # seconds at most between two herds
@@ -78,7 +79,7 @@ class Herds(Callers):
         super().__init__(*scene)
         self.herds, self.protection = [], self.plan.options.get("herd-protect")
         self.features, self.pages, self.habits = self.plan.herds, [], []
-        self.applications = {name: [shape(self) for _ in range(3)] for name, shape in pages.SHAPES.items()}
+        self.applications = {name: [shape(self, alias) for alias in (1, 2, 3)] for name, shape in pages.SHAPES.items()}
         self.run(self.play, self.caller(), [self.caller() for _ in range(READERS)])
         self.batches = []
         if self.protection != "no":

@@ -107,9 +107,9 @@ class Thread:
 
 
 class Socket(io.RawIOBase):
-    def __init__(self, host, port, timeout):
+    def __init__(self, host, port, timeout, alias):
         super().__init__()
-        self.fd, self.timeout = world.connect(int(host.rpartition(".")[2]), port), timeout
+        self.fd, self.timeout = world.connect(int(host.rpartition(".")[2]), port, alias), timeout
         self.is_open = True
 
     def wait_for(self, events):
@@ -151,8 +151,9 @@ class Socket(io.RawIOBase):
             world.close(self.fd)
 
 
-def connect(place, timeout):
-    socket = Socket(*place, timeout)
+def connect(place, timeout, alias=0):
+    """Nodes see a different client address for each `alias`."""
+    socket = Socket(*place, timeout, alias)
     try:
         socket.sendall(b"")
     except OSError:

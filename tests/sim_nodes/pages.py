@@ -32,11 +32,11 @@ def version_of(value):
 class Threads:
     """An application with a connection for each thread. `serve` calls a task with the function that sends its requests."""
 
-    def __init__(self, workload):
-        self.workload, self.idle = workload, []
+    def __init__(self, workload, alias):
+        self.workload, self.alias, self.idle = workload, alias, []
 
     def serve(self, task):
-        call = self.idle.pop() if self.idle else self.workload.caller()
+        call = self.idle.pop() if self.idle else self.workload.caller(alias=self.alias)
         task(call)
         self.idle.append(call)
 
@@ -44,8 +44,8 @@ class Threads:
 class Pool:
     """Each request takes any free connection."""
 
-    def __init__(self, workload):
-        self.idle, self.queue = [workload.caller() for _ in range(POOL)], collections.deque()
+    def __init__(self, workload, alias):
+        self.idle, self.queue = [workload.caller(alias=alias) for _ in range(POOL)], collections.deque()
 
     def serve(self, task):
         task(self.call)
@@ -65,8 +65,8 @@ class Pool:
 class Shared:
     """All requests use one connection, without waiting for the replies to earlier ones."""
 
-    def __init__(self, workload):
-        self.caller, self.last = workload.caller(), None
+    def __init__(self, workload, alias):
+        self.caller, self.last = workload.caller(alias=alias), None
 
     def serve(self, task):
         task(self.call)
@@ -105,7 +105,8 @@ class Page:
     def __init__(self, workload, number, shape, cause, load):
         self.workload, self.shape, self.cause, self.load = workload, shape, cause, load
         self.is_soft = cause == "soft deletes"
-        self.key = "%s:%d" % ("soft" if self.is_soft else "page", number)
+        kind = "fixed" if "fixed addresses" in workload.features else "page"
+        self.key = "%s:%d" % ("soft" if self.is_soft else kind, number)
         self.ttl = max(1.5, 5 * load) if cause == "expiry" else 600
         self.version, self.operations, self.missed_at = 1, [], now()
         self.form, self.menu, self.index = form_of(workload.plan.seed), "menu:%d" % number, "index:%d" % number

@@ -135,13 +135,14 @@ void driver_cut_power(int64_t host)
 
 /* ---- the sockets of clients ---- */
 
-int64_t driver_connect(int64_t host, int64_t port)
+int64_t driver_connect(int64_t host, int64_t port, int64_t alias)
 {
     struct file *s = file_new(FILE_STREAM);
     int fd;
 
     enter();
     fd = file_open(s);
+    s->alias = (uint8_t)alias;
     net_connect(s, (struct place){(uint16_t)host, (uint16_t)port});
     return fd;
 }

@@ -36,8 +36,8 @@ void driver_let_syncs_fail(int64_t host, int64_t fail);
 /* Only gives the machine another boot id. disk.py changes its files. */
 void driver_cut_power(int64_t host);
 
-/* Begins to connect, and returns the descriptor. */
-int64_t driver_connect(int64_t host, int64_t port);
+/* Begins to connect, and returns the descriptor. See struct file for `alias`. */
+int64_t driver_connect(int64_t host, int64_t port, int64_t alias);
 /* Return the number of bytes, or -errno. */
 int64_t driver_send(int64_t fd, const void *data, int64_t len);
 int64_t driver_receive(int64_t fd, void *to, int64_t room);

@@ -227,6 +227,7 @@ static void shake_hands(struct file *s)
     peer->own = s->other;
     peer->other = s->own;
     peer->peer = s;
+    peer->alias = s->alias;
     for (last = &listener->backlog; *last != NULL;)
         last = &(*last)->backlog;
     *last = peer;

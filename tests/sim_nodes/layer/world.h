@@ -68,6 +68,7 @@ struct file {
     struct file *peer;
     struct file *backlog; /* the next connection that waits for accept() */
     struct packets in, out, errors;
+    uint8_t alias; /* if not 0, accept() reports the client's host as HOSTS + alias */
     bool connects, has_sent_fin, has_fin, is_dead, is_closed, resets_at_close;
     bool is_due; /* an event is planned for it */
     int error;

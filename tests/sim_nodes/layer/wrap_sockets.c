@@ -81,7 +81,7 @@ WRAP(int, accept4, int fd, struct sockaddr *address, socklen_t *len, int flags)
     (void)flags;
     if (s == NULL)
         return (int)result_of(-EAGAIN);
-    put_place(s->other, address, len);
+    put_place(s->alias != 0 ? (struct place){HOSTS + s->alias, s->other.port} : s->other, address, len);
     return file_open(s);
 }
 

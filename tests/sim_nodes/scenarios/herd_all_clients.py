@@ -3,8 +3,8 @@ import batch_forms
 import herds
 from machine import sleep
 
-SETUP = {"nodes": 2, "workers": 2, "options": {"herd-protect": herds.RULE}, "herds": herds.FEATURES,
-         "forms": [batch_forms.ALL] * 2}
+SETUP = {"nodes": 2, "workers": 2, "options": {"herd-protect": herds.RULE}, "forms": [batch_forms.ALL] * 2,
+         "herds": [feature for feature in herds.FEATURES if feature != "fixed addresses"]}  # it replaces the plain rule
 
 
 def play(s):
