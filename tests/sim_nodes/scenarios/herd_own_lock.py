@@ -124,6 +124,7 @@ def threads_need_no_setting(s, site):
         sleep(1)
         queries = site.stampede(1)[0]
         assert queries <= 2 or (queries < READERS and "seem to lock threads" in advice(s)), queries
+    sleep(6)  # with the next pause, these misses have timed out
     for edits in 1, 2, 1, 2, 2, 1:
         sleep(4)
         queries, slowest = site.stampede(edits)
