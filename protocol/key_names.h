@@ -5,7 +5,7 @@
 
 #include "protocol/bytes.h"
 
-enum { KEY_NAME_HEAD = 3, KEY_NAME_MOST = 32767 /* the same as STORE_KEY_MAX */ };
+enum { KEY_NAME_HEAD = 3, KEY_NAME_MAX = 32767 /* the same as STORE_KEY_MAX */ };
 
 /* Writes a name into KEY_NAME_HEAD + name.len bytes. Returns the end. */
 static inline uint8_t *key_name_put(uint8_t *to, uint8_t db, struct slice name)

@@ -25,12 +25,12 @@ static uint8_t *put_bytes(uint8_t *p, const void *bytes, size_t n)
 static const struct shape {
     bool known, asks, timed, greets;
     uint64_t needs;
-    size_t least, most; /* length of the body */
+    size_t min_len, max_len; /* length of the body */
 } shapes[] = {
 #define MESSAGE(name, kind, bits, ...)                                                                       \
-    [PEER_##name] = {.known = true, .asks = true, .timed = true, .needs = (bits), .most = PEER_BODY_MAX},
+    [PEER_##name] = {.known = true, .asks = true, .timed = true, .needs = (bits), .max_len = PEER_BODY_MAX},
 #define FRAME(name, kind, low, high, ...)                                                                    \
-    [PEER_##name] = {.known = true, .least = (low), .most = (high), __VA_ARGS__},
+    [PEER_##name] = {.known = true, .min_len = (low), .max_len = (high), __VA_ARGS__},
 #include "protocol/messages.def"
 };
 
@@ -57,8 +57,8 @@ bool peer_header_decode(const uint8_t *head, struct peer_header *out)
                                 .time_ms = get32(head + 12),
                                 .epoch = number_get(head + 16, 8) & EPOCH_BITS,
                                 .knows = head[PEER_HEADER - 1]};
-    if (shape == NULL || out->length < PEER_HEADER - PEER_LENGTH || peer_body(out) < shape->least ||
-        peer_body(out) > shape->most)
+    if (shape == NULL || out->length < PEER_HEADER - PEER_LENGTH || peer_body(out) < shape->min_len ||
+        peer_body(out) > shape->max_len)
         return false;
     if (shape->asks ? out->dialect > PEER_BINARY : (out->dialect | out->db | out->flags) != 0)
         return false;

@@ -91,7 +91,7 @@ enum peer_kind {
 #define FRAME                    MESSAGE
 #include "protocol/messages.def"
 };
-enum { PEER_BUNDLE_MOST = 32 };
+enum { PEER_BUNDLE_MAX = 32 };
 
 /* The features of a node. A CHALLENGE has room for 64. For nodes of 0.2.0, the lowest eight are also in each
  * ANSWER. The two for bundles change while a link is up, so they are only in an ANSWER. */
@@ -135,7 +135,7 @@ enum peer_flags {
 
 /* More flags of a REQUEST. Nodes ignore those that they do not know. */
 enum peer_marks {
-    /* One of the last PEER_BUNDLE_MOST frames on this link is a REQUEST of the same client for the same key.
+    /* One of the last PEER_BUNDLE_MAX frames on this link is a REQUEST of the same client for the same key.
      * If the latest such request was not executed at once, this one must not be executed: see PEER_ALONE. */
     PEER_FOLLOWS = 1,
     PEER_WANTS_READS = 2, /* the asking node understands PEER_OK_READS; also in a TRANSACTION */

@@ -234,7 +234,7 @@ static bool open_store(struct server *server, unsigned workers, char *err, size_
     struct store_config config = {
         .memory_max = server_memory_limit(o),
         .item_max = o->max_item_size,
-        .collection_max = options_given(o, "max-item-size") == OPTION_DEFAULT ? STORE_COLLECTION_MOST : 0,
+        .collection_max = options_given(o, "max-item-size") == OPTION_DEFAULT ? STORE_COLLECTION_MAX : 0,
         .workers = workers,
         .has_write_times = o->cluster_enabled};
     const char *why;

@@ -55,7 +55,7 @@ enum {
     /* Maximum time for one step of the store's maintenance. This and the next value are multiplied by
      * active-expire-effort. */
     TICK_US = 300,
-    TICK_LEAST_US = 50, /* a shorter step would achieve nothing */
+    TICK_MIN_US = 50, /* a shorter step would achieve nothing */
     /* Maintenance may use one part in TICK_PART of the time since the last step. So it keeps up with any
      * load, and clients wait only briefly. */
     TICK_PART = 4,
@@ -294,7 +294,7 @@ static unsigned tick_budget_us(const struct worker *w)
 {
     uint64_t us = ticks_to_ns(ticks_between(w->store_ticked, ticks_now())) / 1000 / TICK_PART;
 
-    us = us < TICK_LEAST_US ? TICK_LEAST_US : us > TICK_US ? TICK_US : us;
+    us = us < TICK_MIN_US ? TICK_MIN_US : us > TICK_US ? TICK_US : us;
     return (unsigned)us * (unsigned)option_live(w->exec.options, active_expire_effort);
 }
 

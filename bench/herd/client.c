@@ -6,12 +6,12 @@
 
 static const int64_t AFTER_ERROR_NS = 10 * MS_NS;
 
-static void rest(struct run *run, struct party *p, int64_t at_least_ns)
+static void rest(struct run *run, struct party *p, int64_t min_ns)
 {
     int64_t pause = (int64_t)((double)run->o->think_ms * (0.5 + chance(&p->rng)) * (double)MS_NS);
 
-    if (pause < at_least_ns)
-        pause = at_least_ns;
+    if (pause < min_ns)
+        pause = min_ns;
     if (run->now_ns + pause >= run->end_ns || (run->o->reads > 0 && p->reads >= run->o->reads))
         party_retire(run, p);
     else

@@ -97,7 +97,7 @@ static bool is_nearly_as_good(double share, double least)
     return share <= least + .1 * fmin(least, 1 - least) + .002;
 }
 
-static double least_share(const struct sim_report *r, enum measure m)
+static double lowest_share(const struct sim_report *r, enum measure m)
 {
     double least = 2;
 
@@ -110,7 +110,7 @@ static double least_share(const struct sim_report *r, enum measure m)
  * twice, or if the keys repeat in a loop that is larger than the largest cache. */
 static bool nothing_helps(const struct sim_report *r, enum measure m)
 {
-    return least_share(r, m) >= .995 && least_share(r, m) <= 1;
+    return lowest_share(r, m) >= .995 && lowest_share(r, m) <= 1;
 }
 
 /* Returns NULL if the trace is no recording, or if none of the sizes is safe. */
@@ -134,7 +134,7 @@ static const struct cell *choice_for_server(const struct sim_report *r)
 const struct cell *report_choice(const struct sim_report *r)
 {
     enum measure m = main_measure(r);
-    double least = least_share(r, m);
+    double least = lowest_share(r, m);
 
     if (r->cells[0].reads == 0 || r->trace->workload != NULL || nothing_helps(r, m) || least > 1)
         return NULL;

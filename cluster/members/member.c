@@ -18,12 +18,12 @@ struct membership_options membership_lan(void)
 {
     return (struct membership_options){
         .probe_period_us = SECOND / 4,
-        .answer_least_us = SECOND / 50,
+        .answer_min_us = SECOND / 50,
         .helpers = 3,
         .suspicion_mult = 4,
-        .suspicion_most = 6,
+        .suspicion_max_mult = 6,
         .confirmations = 2,
-        .hard_least_us = SECOND / 10,
+        .hard_min_us = SECOND / 10,
         .health_max = 7,
         .gossip_period_us = SECOND / 20,
         .gossip_fanout = 3,
@@ -35,7 +35,7 @@ struct membership_options membership_lan(void)
         .flap_window_us = 60 * SECOND,
         .flap_limit = 2,
         .probation_first_us = 30 * SECOND,
-        .probation_most_us = 600 * INT64_C(1) * SECOND,
+        .probation_max_us = 600 * INT64_C(1) * SECOND,
         .members_max = 16384,
         .relays_max = 64,
         .sessions_max = 32,
@@ -296,8 +296,8 @@ struct transport_user membership_user(struct membership *m)
 
 static bool options_make_sense(const struct membership_options *o)
 {
-    return o->probe_period_us > 0 && o->answer_least_us > 0 && o->answer_least_us <= o->probe_period_us / 2 &&
-           o->helpers <= 8 && o->suspicion_mult > 0 && o->suspicion_most > 0 &&
+    return o->probe_period_us > 0 && o->answer_min_us > 0 && o->answer_min_us <= o->probe_period_us / 2 &&
+           o->helpers <= 8 && o->suspicion_mult > 0 && o->suspicion_max_mult > 0 &&
            o->confirmations < ACCUSERS_MAX && o->gossip_period_us > 0 && o->retransmit_mult > 0 &&
            o->exchange_period_us > 0 && o->reconnect_period_us > 0 && o->flap_limit > 0 &&
            o->flap_limit <= FLAPS_MAX && o->members_max > 0 && o->members_max <= INT32_MAX &&
@@ -324,7 +324,7 @@ struct membership *membership_new(const struct membership_options *options, cons
     m->alarm_us = m->suspicion_us = m->gossip_us = m->relay_us = m->session_us = NEVER_US;
     m->dead_incarnation = self.incarnation - 1;
     m->conflict_us = INT64_MIN / 2;
-    m->rtt_us = options->answer_least_us / 16;
+    m->rtt_us = options->answer_min_us / 16;
     for (int i = 0; i < FLAPS_MAX; i++)
         m->flaps[i] = INT64_MIN / 2;
     if ((m->roster = roster_new(&self, options->members_max)) == NULL ||
@@ -388,7 +388,7 @@ void membership_seeds(struct membership *m, const struct address *seeds, size_t 
 
 void membership_meet(struct membership *m, const struct address *address)
 {
-    if (m->met_count == MET_MOST || address_equals(address, &roster_at(m->roster, SELF)->record.address))
+    if (m->met_count == MET_MAX || address_equals(address, &roster_at(m->roster, SELF)->record.address))
         return;
     m->met[m->met_count++] = *address;
     m->reconnect_us = member_now(m);

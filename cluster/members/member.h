@@ -24,15 +24,15 @@ struct membership;
 /* All times are in microseconds. Use membership_lan() for the defaults. */
 struct membership_options {
     int64_t probe_period_us;
-    int64_t answer_least_us; /* the least time to wait for a direct answer */
+    int64_t answer_min_us; /* the least time to wait for a direct answer */
     /* Number of nodes that are asked for help if there is no direct answer; at most 8. */
     unsigned helpers;
     unsigned suspicion_mult; /* a suspect has at least mult * max(1, log10 n) * period to object */
-    unsigned suspicion_most; /* the longest time to object, as a multiple of the least time */
+    unsigned suspicion_max_mult; /* the longest time to object, as a multiple of the least time */
     /* If this number of further nodes suspect the same node, it has the shortest time to object. Below
      * ACCUSERS_MAX. */
     unsigned confirmations;
-    int64_t hard_least_us; /* the least time to object if two nodes found that the port is closed */
+    int64_t hard_min_us; /* the least time to object if two nodes found that the port is closed */
     unsigned health_max;
     int64_t gossip_period_us; /* between rounds of gossip, while there is news */
     unsigned gossip_fanout;
@@ -43,7 +43,7 @@ struct membership_options {
     /* A node goes on probation if it was wrongly declared dead flap_limit times within this time. */
     int64_t flap_window_us;
     unsigned flap_limit; /* at most 8 */
-    int64_t probation_first_us, probation_most_us;
+    int64_t probation_first_us, probation_max_us;
     uint32_t members_max;
     unsigned relays_max, sessions_max, seeds_max;
 };

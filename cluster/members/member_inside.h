@@ -7,7 +7,7 @@
 #include "cluster/members/roster.h"
 #include "cluster/members/rumours.h"
 
-enum { SELF = 0, FLAPS_MAX = 8, MET_MOST = 8 };
+enum { SELF = 0, FLAPS_MAX = 8, MET_MAX = 8 };
 #define NEVER_US INT64_MAX
 
 struct suspicion {
@@ -93,7 +93,7 @@ struct membership {
     bool likely_last;             /* the last seed was a likely one */
     bool has_contacted_seeds;     /* see contact_other_seeds() */
     size_t refusals;              /* number of seeds in a row that did not answer while this node was alone */
-    struct address met[MET_MOST]; /* the nodes from membership_meet() whose clusters this node has to join */
+    struct address met[MET_MAX]; /* the nodes from membership_meet() whose clusters this node has to join */
     unsigned met_count;
 
     int64_t flaps[FLAPS_MAX];

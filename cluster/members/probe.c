@@ -9,7 +9,7 @@
  * for a while, the order is as good as a random one. */
 #include "cluster/members/member_inside.h"
 
-enum { SPARED_MOST = 3 };
+enum { SPARED_MAX = 3 };
 
 /* ---- packets ---------------------------------------------------------- */
 
@@ -106,7 +106,7 @@ static uint32_t next_target(struct membership *m, int64_t now)
      * at least one in four is sent anyway, because otherwise two busy nodes would never learn each other's
      * epoch. */
     if (roster_at(m->roster, member)->vouched_us + m->options.probe_period_us > now &&
-        m->spared < SPARED_MOST && roster_at(m->roster, member)->record.state != MEMBER_SUSPECT) {
+        m->spared < SPARED_MAX && roster_at(m->roster, member)->record.state != MEMBER_SUSPECT) {
         m->spared++;
         m->counters.probes_spared++;
         return NO_MEMBER;
@@ -132,8 +132,8 @@ static int64_t answer_span(const struct membership *m)
 {
     int64_t us = 4 * (m->rtt_us + 4 * m->rtt_deviation_us), most = m->options.probe_period_us / 2;
 
-    if (us < m->options.answer_least_us)
-        us = m->options.answer_least_us;
+    if (us < m->options.answer_min_us)
+        us = m->options.answer_min_us;
     return us < most ? us : most;
 }
 

@@ -42,12 +42,12 @@ static bool is_hard(const struct membership *m, const struct accusation *by)
 static void suspicion_time(struct membership *m, struct suspicion *s)
 {
     const struct membership_options *o = &m->options;
-    int64_t least = suspicion_least_us(o->suspicion_mult, roster_live(m->roster) + 1, o->probe_period_us);
-    int64_t span = suspicion_span_us(least, least * o->suspicion_most, s->by.count - 1U, s->wanted);
+    int64_t least = suspicion_min_us(o->suspicion_mult, roster_live(m->roster) + 1, o->probe_period_us);
+    int64_t span = suspicion_span_us(least, least * o->suspicion_max_mult, s->by.count - 1U, s->wanted);
     int64_t hard = 3 * (m->rtt_us + 4 * m->rtt_deviation_us);
 
     if (is_hard(m, &s->by)) {
-        hard = hard > o->hard_least_us ? hard : o->hard_least_us;
+        hard = hard > o->hard_min_us ? hard : o->hard_min_us;
         span = span < hard ? span : hard;
     }
     s->until_us = s->since_us + span;
@@ -120,7 +120,7 @@ void records_slept(struct membership *m, int64_t gap_us)
 
     /* This node was paused for so long that the others have declared it dead by now, even if it never
      * receives this news. */
-    if (gap_us > suspicion_least_us(o->suspicion_mult, roster_live(m->roster) + 1, o->probe_period_us)) {
+    if (gap_us > suspicion_min_us(o->suspicion_mult, roster_live(m->roster) + 1, o->probe_period_us)) {
         records_flapped(m);
     }
     m->suspicion_us = NEVER_US;
@@ -170,9 +170,9 @@ void records_flapped(struct membership *m)
     /* A node cannot die twice in so short a time. This is the same event: the node has noticed its pause,
      * and other nodes have reported it, too. */
     if (now - m->flaps[0] <
-        suspicion_least_us(o->suspicion_mult, roster_live(m->roster) + 1, o->probe_period_us))
+        suspicion_min_us(o->suspicion_mult, roster_live(m->roster) + 1, o->probe_period_us))
         return;
-    if (now - m->flaps[0] > o->probation_most_us && now > m->probation_until_us)
+    if (now - m->flaps[0] > o->probation_max_us && now > m->probation_until_us)
         m->probation_level = 0;
     for (unsigned i = FLAPS_MAX - 1; i > 0; i--) {
         m->flaps[i] = m->flaps[i - 1];
@@ -185,9 +185,9 @@ void records_flapped(struct membership *m)
     m->counters.probations++;
     m->probation_level += m->probation_level < UINT8_MAX;
     span = o->probation_first_us;
-    for (unsigned i = 1; i < m->probation_level && span < o->probation_most_us; i++)
+    for (unsigned i = 1; i < m->probation_level && span < o->probation_max_us; i++)
         span *= 2;
-    m->probation_until_us = now + (span < o->probation_most_us ? span : o->probation_most_us);
+    m->probation_until_us = now + (span < o->probation_max_us ? span : o->probation_max_us);
     self.probation = (uint8_t)m->probation_level;
     roster_set(m->roster, SELF, &self);
     records_announce(m);
@@ -245,8 +245,8 @@ static int64_t longest_suspicion_us(const struct membership *m)
 {
     const struct membership_options *o = &m->options;
 
-    return o->suspicion_most *
-           suspicion_least_us(o->suspicion_mult, roster_live(m->roster) + 1, o->probe_period_us);
+    return o->suspicion_max_mult *
+           suspicion_min_us(o->suspicion_mult, roster_live(m->roster) + 1, o->probe_period_us);
 }
 
 /* Changes the state of a member, and spreads the news. */

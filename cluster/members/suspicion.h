@@ -9,9 +9,9 @@
 #include <stdint.h>
 
 /* Returns the minimum: mult * max(1, log10(nodes)) * period. */
-int64_t suspicion_least_us(unsigned mult, uint32_t nodes, int64_t period_us);
-/* Returns `most_us` without confirmations, and `least_us` if there are `wanted` confirmations or more. A
+int64_t suspicion_min_us(unsigned mult, uint32_t nodes, int64_t period_us);
+/* Returns `max_us` without confirmations, and `min_us` if there are `wanted` confirmations or more. A
  * confirmation is a further node that suspects the same one. */
-int64_t suspicion_span_us(int64_t least_us, int64_t most_us, unsigned confirmations, unsigned wanted);
+int64_t suspicion_span_us(int64_t min_us, int64_t max_us, unsigned confirmations, unsigned wanted);
 
 #endif

@@ -15,11 +15,11 @@ enum {
     HELLO = 1 + CHALLENGE_BYTES,
     LENGTH = 2,
     IN_ROOM = LENGTH + STREAM_FRAME_MAX,
-    CONNECT_MOST_US = 3000000, /* until the stream is connected and has received the challenge */
-    SILENT_MOST_US = 5000000,  /* until an accepted stream has received its first valid message */
-    FLUSH_MOST_US = 5000000,   /* for sending the rest after the stream was closed */
+    CONNECT_MAX_US = 3000000, /* until the stream is connected and has received the challenge */
+    SILENT_MAX_US = 5000000,  /* until an accepted stream has received its first valid message */
+    FLUSH_MAX_US = 5000000,   /* for sending the rest after the stream was closed */
     LISTEN_BACKLOG = 128,
-    READS_MOST = 64 /* limit for one stream in one turn, because other streams wait, too */
+    READS_MAX = 64 /* limit for one stream in one turn, because other streams wait, too */
 };
 
 enum state { FREE, CONNECTING, GREETING, OPEN, CLOSING, ENDED /* the user has not been informed yet */ };
@@ -256,7 +256,7 @@ uint64_t real_tcp_connect(struct real_transport *rt, const struct address *addre
     s->known = true;
     s->address = *address;
     s->seal.opener = true;
-    s->until_us = real_now_us() + CONNECT_MOST_US;
+    s->until_us = real_now_us() + CONNECT_MAX_US;
     rt->counters.streams_opened++;
     if (connect(fd, (struct sockaddr *)&to, len) < 0 && errno != EINPROGRESS)
         end(rt, s, why_of(errno));
@@ -298,7 +298,7 @@ void real_tcp_close(struct real_transport *rt, uint64_t stream)
         flush(rt, s);
     }
     if (s->state != FREE)
-        s->until_us = real_now_us() + FLUSH_MOST_US;
+        s->until_us = real_now_us() + FLUSH_MAX_US;
 }
 
 /* ---- receiving -------------------------------------------------------- */
@@ -319,7 +319,7 @@ void real_tcp_accept(struct real_transport *rt)
         }
         rt->counters.streams_accepted++;
         s->state = OPEN;
-        s->until_us = real_now_us() + SILENT_MOST_US;
+        s->until_us = real_now_us() + SILENT_MAX_US;
         real_from_sockaddr(&from, &s->address);
         frame_challenge(s->seal.challenge);
         if ((hello = buffer_room(&s->out, HELLO, HELLO)) == NULL) {
@@ -415,7 +415,7 @@ static void receive(struct real_transport *rt, struct real_stream *s)
         end(rt, s, STREAM_BROKEN);
         return;
     }
-    for (int reads = 0; reads < READS_MOST && s->generation == generation &&
+    for (int reads = 0; reads < READS_MAX && s->generation == generation &&
                         (s->state == GREETING || s->state == OPEN || s->state == CLOSING);
          reads++) {
         ssize_t got;

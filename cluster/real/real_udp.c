@@ -17,7 +17,7 @@ enum {
     ROOM = FRAME_MAX + 1,    /* one byte more, to detect datagrams that are too long */
     SOCKET_BUFFER = 1 << 20, /* for many datagrams at once in a large cluster; the kernel may give less */
     /* Datagrams in one turn, so that a flood of them cannot delay the alarm for ever. */
-    TURN_MOST = 8192
+    TURN_MAX = 8192
 };
 
 bool real_udp_open(struct real_transport *rt)
@@ -106,7 +106,7 @@ static void deliver(struct real_transport *rt, const struct mmsghdr *message, in
 /* The error queue contains datagrams of this node that did not arrive, with the reason. */
 static void drain_errors(struct real_transport *rt)
 {
-    for (int i = 0; i < TURN_MOST; i++) {
+    for (int i = 0; i < TURN_MAX; i++) {
         struct sockaddr_storage to;
         uint8_t control[512], bytes[8];
         struct iovec iov = {bytes, sizeof bytes};
@@ -144,7 +144,7 @@ void real_udp_drain(struct real_transport *rt)
     int got = 0;
 
     drain_errors(rt);
-    for (int all = 0; all < TURN_MOST; all += got) {
+    for (int all = 0; all < TURN_MAX; all += got) {
         struct timespec wall;
         int64_t now, wall_us;
 

@@ -200,7 +200,7 @@ static void resume(struct aof *a, const struct frame_reader *read)
     }
     a->fd = f->writer.fd;
     a->written = a->synced = (struct aof_mark){0, f->writer.size};
-    a->report.base_size = a->kept_bytes_most = read->published;
+    a->report.base_size = a->kept_bytes_peak = read->published;
 }
 
 static uint64_t kept_bytes(const struct aof *a)
@@ -261,7 +261,7 @@ bool aof_has_kept_keys(struct aof *a)
 
 void aof_tick(struct aof *a)
 {
-    enum { TOLD_PART = 64, TOLD_LEAST = 256 * 1024 };
+    enum { TOLD_PART = 64, TOLD_MIN = 256 * 1024 };
     uint64_t told, change;
     int64_t ahead_ms;
 
@@ -270,11 +270,11 @@ void aof_tick(struct aof *a)
     ahead_ms = aof_note_ahead_ms();
     LOCKED(&a->lock);
     a->kept_bytes = kept_bytes(a);
-    if (a->kept_bytes > a->kept_bytes_most)
-        a->kept_bytes_most = a->kept_bytes;
+    if (a->kept_bytes > a->kept_bytes_peak)
+        a->kept_bytes_peak = a->kept_bytes;
     told = a->kept_bytes_told;
     change = a->kept_bytes > told ? a->kept_bytes - told : told - a->kept_bytes;
-    if (change > told / TOLD_PART + TOLD_LEAST)
+    if (change > told / TOLD_PART + TOLD_MIN)
         a->kept_bytes_told = a->kept_bytes;
     if (a->kept_bytes_told != told || ahead_ms != a->ahead_ms)
         aof_wake(&a->appender);

@@ -293,7 +293,7 @@ static void exchange(struct aof *a, struct aof_file file)
     a->fd = file.writer.fd;
     a->written = a->synced = (struct aof_mark){file.last, file.writer.size};
     a->report.base_size = file.writer.size;
-    a->kept_bytes_most = a->kept_bytes;
+    a->kept_bytes_peak = a->kept_bytes;
     a->is_tight = false;
     a->unsynced_ms = 0;
     a->has_kept_keys = file.reader != NULL;

@@ -51,7 +51,7 @@ struct aof {
     char full[AOF_REASON_MAX];   /* why no space is reserved, or empty */
     bool is_tight;               /* the disk will soon have no room for a new file */
     /* The memory of the kept keys: now, at most since the file was new, and as the lock file says. */
-    uint64_t kept_bytes, kept_bytes_most, kept_bytes_told;
+    uint64_t kept_bytes, kept_bytes_peak, kept_bytes_told;
     int64_t ahead_ms; /* aof_note_ahead_ms() at the last tick */
 
     int fd;          /* of `file`; -1: there is none that can be used */

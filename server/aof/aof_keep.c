@@ -63,7 +63,7 @@ bool aof_needs_compaction(const struct aof *a)
     bool has_grown = growth > 0 && (double)growth * 100 >= (double)base * percent;
     /* Keys were deleted, have expired, or were packed. */
     bool has_shrunk =
-        a->kept_bytes < a->kept_bytes_most / 2 && size > 2 * a->kept_bytes + JOURNAL_FRAME_BYTES;
+        a->kept_bytes < a->kept_bytes_peak / 2 && size > 2 * a->kept_bytes + JOURNAL_FRAME_BYTES;
 
     if (!a->is_on || a->wants_compaction || a->fd < 0)
         return a->is_on;

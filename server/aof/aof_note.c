@@ -10,7 +10,7 @@ enum {
     LAST_LOSS_AT = CLOCK_AT + 4 * 8,
     ROUNDING_MS = 20, /* two clocks cannot be read at the same moment */
 };
-#define TIME_MOST (INT64_C(1) << 50) /* so that sums cannot overflow */
+#define TIME_MAX (INT64_C(1) << 50) /* so that sums cannot overflow */
 
 int64_t aof_note_ahead_ms(void)
 {
@@ -51,7 +51,7 @@ void aof_note_put(const struct aof_writer_note *note, uint8_t bytes[AOF_NOTE_BYT
 static bool take_time(const uint8_t *at, int64_t *ms)
 {
     *ms = (int64_t)number_get(at, 8);
-    return *ms > -TIME_MOST && *ms < TIME_MOST;
+    return *ms > -TIME_MAX && *ms < TIME_MAX;
 }
 
 bool aof_note_take(struct slice bytes, struct aof_writer_note *note)

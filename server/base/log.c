@@ -11,7 +11,7 @@
 #include "server/base/process/run_as.h"
 
 /* All threads read these variables. They do not depend on each other, so relaxed loads are enough. */
-static int level_least = LOG_LEVEL_NOTICE;
+static int min_level = LOG_LEVEL_NOTICE;
 static int log_fd = STDERR_FILENO;
 /* file descriptor of the log file; it never changes after the first file was opened */
 static int file_fd = -1;
@@ -64,12 +64,12 @@ bool log_open(const char *path)
 
 void log_set_level(enum log_level least)
 {
-    __atomic_store_n(&level_least, (int)least, __ATOMIC_RELAXED);
+    __atomic_store_n(&min_level, (int)least, __ATOMIC_RELAXED);
 }
 
 bool log_wanted(enum log_level level)
 {
-    return (int)level >= __atomic_load_n(&level_least, __ATOMIC_RELAXED);
+    return (int)level >= __atomic_load_n(&min_level, __ATOMIC_RELAXED);
 }
 
 /* Returns how many bytes snprintf() has really written. `said` is its result, which can be larger than the

@@ -1,25 +1,25 @@
 #include "server/base/moderation.h"
 
 enum {
-    EVENTS_LEAST = 25 * MODERATION_PERIOD_MS, /* rule 1 */
+    EVENTS_MIN = 25 * MODERATION_PERIOD_MS, /* rule 1 */
     LOSS_PART = 8,                            /* rule 3: a smaller difference may be chance */
     /* Each point of trust doubles the periods with pauses. Each point below 0 doubles those without. */
-    TRUST_MOST = 4,
-    TRUST_LEAST = -7,
+    TRUST_MAX = 4,
+    TRUST_MIN = -7,
 };
 
 /* Compares a period without pauses with the one before it. */
 static void judge(struct moderation *m, uint32_t events)
 {
     m->trust += events > m->paused_events + m->paused_events / LOSS_PART ? -2 : 1;
-    m->trust = m->trust > TRUST_MOST ? TRUST_MOST : m->trust < TRUST_LEAST ? TRUST_LEAST : m->trust;
+    m->trust = m->trust > TRUST_MAX ? TRUST_MAX : m->trust < TRUST_MIN ? TRUST_MIN : m->trust;
     m->rests = m->trust < 0 ? 1U << -m->trust : 0;
 }
 
 void moderation_end_period(struct moderation *m, int64_t now_ms)
 {
     uint32_t events = (uint32_t)((int64_t)m->events * MODERATION_PERIOD_MS / (now_ms - m->began_ms));
-    bool suits = events >= EVENTS_LEAST && m->most <= MODERATION_SOURCE_MOST;
+    bool suits = events >= EVENTS_MIN && m->busiest <= MODERATION_SOURCE_MAX;
 
     if (m->pausing > 0) {
         m->pausing = suits ? m->pausing - 1 : 0;
@@ -35,5 +35,5 @@ void moderation_end_period(struct moderation *m, int64_t now_ms)
     }
     m->period++;
     m->began_ms = now_ms;
-    m->events = m->most = 0;
+    m->events = m->busiest = 0;
 }

@@ -19,7 +19,7 @@
 enum {
     MODERATION_PAUSE_US = 45,
     MODERATION_PERIOD_MS = 16,
-    MODERATION_SOURCE_MOST = 2 * MODERATION_PERIOD_MS, /* rule 2 */
+    MODERATION_SOURCE_MAX = 2 * MODERATION_PERIOD_MS, /* rule 2 */
     MODERATION_FOUND_ENOUGH = 8, /* a thread that finds so many events at once has little to save */
 };
 
@@ -32,7 +32,7 @@ struct moderation_source {
 struct moderation {
     uint32_t period; /* number of the present period */
     int64_t began_ms;
-    uint32_t events, most;   /* in this period: of all sources, and of the busiest one */
+    uint32_t events, busiest;   /* in this period: of all sources, and of the busiest one */
     uint32_t paused_events;  /* in the period before, if it had pauses. Otherwise 0 */
     int trust;               /* rises if pauses have cost no events, and falls if they have */
     unsigned pausing, rests; /* number of periods that follow with pauses, or without them */
@@ -43,8 +43,8 @@ static inline void moderation_count(struct moderation *m, struct moderation_sour
     if (source->period != m->period)
         *source = (struct moderation_source){.period = m->period};
     m->events++;
-    if (++source->events > m->most)
-        m->most = source->events;
+    if (++source->events > m->busiest)
+        m->busiest = source->events;
 }
 
 /* Only for moderation_pauses(). */
@@ -55,7 +55,7 @@ static inline bool moderation_pauses(struct moderation *m, int found, int64_t no
 {
     if (now_ms - m->began_ms >= MODERATION_PERIOD_MS)
         moderation_end_period(m, now_ms);
-    return m->pausing > 0 && m->most <= MODERATION_SOURCE_MOST && found > 0 &&
+    return m->pausing > 0 && m->busiest <= MODERATION_SOURCE_MAX && found > 0 &&
            found < MODERATION_FOUND_ENOUGH;
 }
 

@@ -4,8 +4,8 @@
 #include "server/collection/packed.h"
 
 enum {
-    CHUNK_LEAST = 512,
-    CHUNK_MOST = 4096,
+    CHUNK_MIN = 512,
+    CHUNK_MAX = 4096,
     SIZE_MAX_OF_IMAGE = 1 << 30, /* the same limit as in hashed.c */
 };
 
@@ -36,7 +36,7 @@ static uint32_t chunk_bytes(const struct chain *h)
 {
     uint32_t bytes = h->bytes / 16;
 
-    bytes = bytes < CHUNK_LEAST ? CHUNK_LEAST : bytes > CHUNK_MOST ? CHUNK_MOST : bytes;
+    bytes = bytes < CHUNK_MIN ? CHUNK_MIN : bytes > CHUNK_MAX ? CHUNK_MAX : bytes;
     return bytes - HEAP_OVERHEAD - (uint32_t)sizeof(struct chunk);
 }
 
@@ -313,7 +313,7 @@ void chain_remove(uint8_t *image, struct list_place *place, uint32_t n)
 
 size_t chain_size(size_t run_len)
 {
-    size_t size = sizeof(struct chain) + heap_cost(sizeof(struct chunk) + run_len) + CHUNK_LEAST + HEAP_END;
+    size_t size = sizeof(struct chain) + heap_cost(sizeof(struct chunk) + run_len) + CHUNK_MIN + HEAP_END;
 
     size = (size + 7) & ~(size_t)7;
     return size > PACKED_MAX ? size : PACKED_MAX + 8;

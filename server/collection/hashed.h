@@ -63,9 +63,9 @@ size_t hashed_wants(const uint8_t *image, struct slice member, struct slice valu
  * there is plenty of memory for the new member. */
 static inline size_t hashed_step(size_t size)
 {
-    enum { MOST = 1 << 20 };
+    enum { HEADROOM_MAX = 1 << 20 };
 
-    return size / 8 < MOST ? size / 8 : MOST;
+    return size / 8 < HEADROOM_MAX ? size / 8 : HEADROOM_MAX;
 }
 /* Returns how many bytes of `more` new entries fit for sure, without the part that their buckets need. */
 size_t hashed_room(const uint8_t *image, uint32_t more);

@@ -1,6 +1,6 @@
 #include "server/collection/shelf.h"
 
-enum { TABLE_LEAST = 4 };
+enum { TABLE_MIN = 4 };
 
 static uint32_t *table_of(uint8_t *image, const struct shelf *s)
 {
@@ -35,7 +35,7 @@ uint32_t shelf_find(const uint8_t *image, const struct shelf *s, struct stream_i
 
 size_t shelf_wants(const struct shelf *s)
 {
-    return heap_cost(((size_t)s->len + TABLE_LEAST) * 2 * sizeof(uint32_t));
+    return heap_cost(((size_t)s->len + TABLE_MIN) * 2 * sizeof(uint32_t));
 }
 
 /* Makes room for one more offset at the end of the table. */
@@ -50,7 +50,7 @@ static bool make_room(uint8_t *image, struct heap *heap, struct shelf *s)
         s->from = 0;
         return true;
     }
-    grown = heap_take(image, heap, (s->len < TABLE_LEAST ? TABLE_LEAST : s->len * 2) * sizeof(uint32_t));
+    grown = heap_take(image, heap, (s->len < TABLE_MIN ? TABLE_MIN : s->len * 2) * sizeof(uint32_t));
     if (grown == 0)
         return false;
     if (s->len > 0)

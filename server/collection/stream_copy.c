@@ -172,7 +172,7 @@ static bool copy_rows(struct copy *c, const struct stream_group *from, uint32_t 
         struct stream_rows_piece rows;
 
         if (!look(c, offset_at(table.data, i), &rows, sizeof rows, &rest) || rows.count == 0 ||
-            rows.count > STREAM_ROWS_MOST || rows.count * sizeof(struct stream_pending) > rest.len)
+            rows.count > STREAM_ROWS_MAX || rows.count * sizeof(struct stream_pending) > rest.len)
             return false;
         for (uint32_t k = 0; k < rows.count; k++, count++) {
             struct stream_pending row;

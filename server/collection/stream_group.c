@@ -284,7 +284,7 @@ static bool widen(uint8_t *image, struct stream_group *g, uint32_t number)
 {
     struct heap *heap = &stream_head(image)->heap;
     uint32_t piece = shelf_at(image, &g->rows, number), count = rows_at(image, g, number)->count, wider,
-             ahead = count < STREAM_ROWS_MOST / 2 ? count * 2 + 1 : STREAM_ROWS_MOST;
+             ahead = count < STREAM_ROWS_MAX / 2 ? count * 2 + 1 : STREAM_ROWS_MAX;
 
     if (rows_bytes(count + 1) <= heap_room(image, piece) ||
         heap_resize(image, heap, piece, rows_bytes(ahead)) ||
@@ -302,10 +302,10 @@ static bool widen(uint8_t *image, struct stream_group *g, uint32_t number)
 static bool place_for(uint8_t *image, struct stream_group *g, struct stream_id id, struct stream_rows *at)
 {
     *at = stream_rows_from(image, g, id);
-    if (g->rows.len == 0 || rows_at(image, g, at->piece)->count == STREAM_ROWS_MOST) {
+    if (g->rows.len == 0 || rows_at(image, g, at->piece)->count == STREAM_ROWS_MAX) {
         /* At the end, a full piece is not split, because most entries are delivered in the order of their
          * IDs. */
-        uint32_t row = at->row == STREAM_ROWS_MOST ? STREAM_ROWS_MOST : STREAM_ROWS_MOST / 2;
+        uint32_t row = at->row == STREAM_ROWS_MAX ? STREAM_ROWS_MAX : STREAM_ROWS_MAX / 2;
 
         if (!split(image, g, at->piece, row, id))
             return false;
@@ -343,7 +343,7 @@ struct stream_pending *stream_pending_give(uint8_t *image, struct stream_group *
 
 size_t stream_pending_wants(const uint8_t *image, const struct stream_group *g)
 {
-    uint32_t rows = g->pending < STREAM_ROWS_MOST / 2 ? g->pending * 2 + 2 : STREAM_ROWS_MOST;
+    uint32_t rows = g->pending < STREAM_ROWS_MAX / 2 ? g->pending * 2 + 2 : STREAM_ROWS_MAX;
 
     return stream_wants(image, rows_bytes(rows) + HEAP_PIECE_MIN + shelf_wants(&g->rows));
 }

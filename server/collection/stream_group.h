@@ -40,18 +40,18 @@ struct stream_consumer {
 struct stream_pending {
     uint8_t id[STREAM_ID_BYTES];
     struct halves delivered;  /* a Unix time in ms */
-    uint32_t times, consumer; /* `times` stops at STREAM_TIMES_MOST */
+    uint32_t times, consumer; /* `times` stops at STREAM_TIMES_MAX */
 };
-#define STREAM_TIMES_MOST UINT32_MAX
+#define STREAM_TIMES_MAX UINT32_MAX
 
 /* Returns the number of deliveries for clients. They compare it with INT64_MAX to find XNACK's FATAL. */
 static inline int64_t stream_pending_times(const struct stream_pending *row)
 {
-    return row->times == STREAM_TIMES_MOST ? INT64_MAX : row->times;
+    return row->times == STREAM_TIMES_MAX ? INT64_MAX : row->times;
 }
 static inline uint32_t stream_times_kept(uint64_t times)
 {
-    return times < STREAM_TIMES_MOST ? (uint32_t)times : STREAM_TIMES_MOST;
+    return times < STREAM_TIMES_MAX ? (uint32_t)times : STREAM_TIMES_MAX;
 }
 /* Returns true if the consumer exists only for released entries. */
 static inline bool stream_consumer_is_hidden(const struct stream_consumer *c)

@@ -40,7 +40,7 @@ struct stream_rows_piece {
     uint8_t first[STREAM_ID_BYTES];
     uint32_t count;
 };
-enum { STREAM_ROWS_MOST = 127 }; /* per piece, which then has 4 KB */
+enum { STREAM_ROWS_MAX = 127 }; /* per piece, which then has 4 KB */
 
 /* Reads a chunk from untrusted bytes. All its IDs must be higher than *last, which is updated. Returns false
  * if the chunk is invalid. */

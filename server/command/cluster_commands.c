@@ -422,14 +422,14 @@ struct slot_walk {
     struct walk walk;
     unsigned slot;
     bool list;
-    int64_t most;
+    int64_t max;
 };
 
 static void visit(struct walk *walk, const struct scan_item *item)
 {
     struct slot_walk *of = (struct slot_walk *)walk;
 
-    if (walk->count >= of->most || slot_of_key(item->key) != of->slot)
+    if (walk->count >= of->max || slot_of_key(item->key) != of->slot)
         return;
     if (of->list)
         walk_list(walk, item->key);
@@ -439,7 +439,7 @@ static void visit(struct walk *walk, const struct scan_item *item)
 
 static bool has_enough(const struct walk *walk)
 {
-    return walk->count >= ((const struct slot_walk *)walk)->most;
+    return walk->count >= ((const struct slot_walk *)walk)->max;
 }
 
 static void answer(struct exec *x, struct walk *walk)
@@ -453,7 +453,7 @@ static void answer(struct exec *x, struct walk *walk)
 }
 
 /* The store does not know which keys belong to a slot. So all keys are visited, like with KEYS. */
-static void walk_slot(struct exec *x, int64_t slot, bool list, int64_t most)
+static void walk_slot(struct exec *x, int64_t slot, bool list, int64_t max)
 {
     static const struct walk_kind kind = {.visit = visit, .has_enough = has_enough, .answer = answer};
     struct slot_walk *of = walk_new(x, sizeof *of, &kind);
@@ -462,7 +462,7 @@ static void walk_slot(struct exec *x, int64_t slot, bool list, int64_t most)
         return;
     of->slot = (unsigned)slot;
     of->list = list;
-    of->most = most;
+    of->max = max;
     walk_run(x, &of->walk);
 }
 
@@ -481,14 +481,14 @@ static void cluster_countkeysinslot(struct exec *x, struct request *rq)
 
 static void cluster_getkeysinslot(struct exec *x, struct request *rq)
 {
-    int64_t slot, most;
+    int64_t slot, max;
 
-    if (!slice_to_i64(rq->argv[2], &slot) || !slice_to_i64(rq->argv[3], &most)) {
+    if (!slice_to_i64(rq->argv[2], &slot) || !slice_to_i64(rq->argv[3], &max)) {
         reply_not_integer(x);
-    } else if (slot < 0 || slot >= SLOTS || most < 0) {
+    } else if (slot < 0 || slot >= SLOTS || max < 0) {
         reply_error(x, "ERR Invalid slot or number of keys");
     } else {
-        walk_slot(x, slot, true, most);
+        walk_slot(x, slot, true, max);
     }
 }
 

@@ -419,7 +419,7 @@ static void client_list(struct exec *x, struct request *rq)
 
 struct kill_filter {
     uint64_t id;         /* 0: any id */
-    int64_t least_age_s; /* 0: any age */
+    int64_t min_age_s; /* 0: any age */
     const struct slice *address, *local_address, *type, *user;
     bool skip_me;
 };
@@ -433,7 +433,7 @@ static bool is_target(const struct exec *x, const struct session *s, const struc
 {
     if (!is_of_type(s, f->type) || (f->skip_me && s == x->session) || (f->id != 0 && f->id != s->id))
         return false;
-    if (f->least_age_s > since(x->steady, s->created).ms / 1000)
+    if (f->min_age_s > since(x->steady, s->created).ms / 1000)
         return false;
     if (f->user != NULL && !slice_equals(*f->user, slice_of(session_user_name(s))))
         return false;
@@ -467,7 +467,7 @@ static int64_t kill_sessions(struct exec *x, const struct kill_filter *filter)
     return killed;
 }
 
-static bool read_least_age(struct exec *x, struct slice word, int64_t *seconds)
+static bool read_min_age(struct exec *x, struct slice word, int64_t *seconds)
 {
     bool is_integer = slice_to_i64(word, seconds);
 
@@ -489,7 +489,7 @@ static bool kill_option(struct exec *x, struct kill_filter *f, const struct slic
             return reply_error(x, "ERR client-id should be greater than 0");
         f->id = (uint64_t)id;
     } else if (slice_is(*option, "maxage")) {
-        return read_least_age(x, *value, &f->least_age_s);
+        return read_min_age(x, *value, &f->min_age_s);
     } else if (slice_is(*option, "type")) {
         if (!is_client_type(*value))
             return reply_error(x, "ERR Unknown client type '%.*s'", EXEC_QUOTED(*value));

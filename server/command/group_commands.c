@@ -251,8 +251,8 @@ void mc_mi(struct exec *x, struct request *rq)
 bool read_tags(struct exec *x, const struct request *rq, uint32_t from, struct store_tags *tags)
 {
     tags->len = rq->argc - from;
-    if (tags->len > STORE_TAGS_MOST)
-        return reply_error(x, "ERR a key has %d tags at most", STORE_TAGS_MOST);
+    if (tags->len > STORE_TAGS_MAX)
+        return reply_error(x, "ERR a key has %d tags at most", STORE_TAGS_MAX);
     for (unsigned i = 0; i < tags->len; i++)
         tags->tags[i] = group_tag(rq->argv[from + i]);
     return true;

@@ -31,7 +31,7 @@ struct piece piece_first(const struct exec *x, uint32_t keys)
     unsigned modes = atomic_load_explicit(&x->server->modes, memory_order_relaxed);
     bool takes_turns = exec_may_park(x) && x->session->replies == REPLY_ON && !protect_on(x) &&
                        (modes & (SERVER_CLUSTER | SERVER_ORIGINS)) == 0;
-    struct piece piece = {.is_all = !takes_turns, .most = size_of_piece(x), .until_ns = INT64_MAX};
+    struct piece piece = {.is_all = !takes_turns, .max_bytes = size_of_piece(x), .until_ns = INT64_MAX};
 
     if (takes_turns && keys > FEW)
         piece.until_ns = clock_ticks_ns() + PIECE_NS;
@@ -49,7 +49,7 @@ bool piece_is_over(const struct exec *x, const struct piece *piece)
 static bool more(struct exec *x, struct producer *producer)
 {
     struct rest *r = (struct rest *)producer;
-    struct piece piece = {.most = size_of_piece(x), .until_ns = clock_ticks_ns() + PIECE_NS};
+    struct piece piece = {.max_bytes = size_of_piece(x), .until_ns = clock_ticks_ns() + PIECE_NS};
 
     x->first_key = (struct key){0};
     x->no_touch = (x->session->modes & SESSION_NO_TOUCH) != 0;

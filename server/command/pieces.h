@@ -14,7 +14,7 @@
 
 struct piece {
     bool is_all; /* no limit: the piece contains all remaining keys */
-    size_t most; /* the piece ends when this many bytes wait to be sent */
+    size_t max_bytes; /* the piece ends when this many bytes wait to be sent */
     int64_t until_ns;
 };
 
@@ -34,7 +34,7 @@ bool piece_is_over(const struct exec *x, const struct piece *piece);
  * large. */
 static inline bool piece_is_full(const struct exec *x, const struct piece *piece)
 {
-    return !piece->is_all && x->out->len + x->out->pinned_bytes >= piece->most;
+    return !piece->is_all && x->out->len + x->out->pinned_bytes >= piece->max_bytes;
 }
 /* Call this if the first piece ended before argument `from`. A producer then sends the remaining keys. */
 void pieces_go_on(struct exec *x, const struct request *rq, uint32_t from, uint32_t hits,

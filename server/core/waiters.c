@@ -143,7 +143,7 @@ static void drop(struct waiters *t, struct waiter **at, struct waiter *w)
 /* ---- joining and leaving ---- */
 
 enum waiters_answer waiters_join(struct waiters *t, struct waiter *w, uint64_t hash, uint8_t db,
-                                 uint64_t most, uint32_t most_per_key)
+                                 uint64_t max, uint32_t max_per_key)
 {
     enum waiters_answer answer = WAITERS_FULL;
     struct stripe *s = stripe_of(t, hash);
@@ -154,9 +154,9 @@ enum waiters_answer waiters_join(struct waiters *t, struct waiter *w, uint64_t h
         w->ticket = atomic_fetch_add_explicit(&t->tickets, 1, memory_order_relaxed) + 1;
     LOCKED(&s->lock);
     at = find(s, hash, db);
-    if (!w->queued && (*at != NULL ? (*at)->len : 0) < most_per_key) {
+    if (!w->queued && (*at != NULL ? (*at)->len : 0) < max_per_key) {
         /* Increase the counter before the check, so that two threads cannot both get the last place. */
-        if (atomic_fetch_add_explicit(&t->len, 1, memory_order_relaxed) < most) {
+        if (atomic_fetch_add_explicit(&t->len, 1, memory_order_relaxed) < max) {
             w->hash = hash;
             w->db = db;
             enter(at, w);
@@ -224,14 +224,14 @@ uint32_t waiters_count(struct waiters *t, uint64_t hash, uint8_t db)
     return first != NULL ? first->len : 0;
 }
 
-size_t waiters_take(struct waiters *t, uint64_t hash, uint8_t db, uint64_t *who, size_t most)
+size_t waiters_take(struct waiters *t, uint64_t hash, uint8_t db, uint64_t *who, size_t max)
 {
     struct stripe *s = stripe_of(t, hash);
     LOCKED(&s->lock);
     struct waiter **at = find(s, hash, db), *w;
     size_t n = 0;
 
-    while (n < most && (w = *at) != NULL && w->hash == hash && w->db == db) {
+    while (n < max && (w = *at) != NULL && w->hash == hash && w->db == db) {
         who[n++] = w->who;
         drop(t, at, w);
     }

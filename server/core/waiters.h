@@ -61,9 +61,9 @@ static inline bool waiters_is_at(const struct waiter *w, uint64_t hash, uint8_t 
 
 enum waiters_answer { WAITERS_FIRST, WAITERS_BEHIND, WAITERS_FULL };
 /* Adds the waiter to the queue of a key, or leaves it there if it has joined already. It must not be in
- * another queue. Returns WAITERS_FULL if `most` requests wait in total, or `most_per_key` for this key. */
+ * another queue. Returns WAITERS_FULL if `max` requests wait in total, or `max_per_key` for this key. */
 enum waiters_answer waiters_join(struct waiters *waiters, struct waiter *waiter, uint64_t hash, uint8_t db,
-                                 uint64_t most, uint32_t most_per_key);
+                                 uint64_t max, uint32_t max_per_key);
 /* Removes the waiter from its queue, if it is in one. If it was the first, returns the new first one, which
  * the caller has to wake. Otherwise returns 0. */
 uint64_t waiters_leave(struct waiters *waiters, struct waiter *waiter);
@@ -75,9 +75,9 @@ uint64_t waiters_first(struct waiters *waiters, uint64_t hash, uint8_t db);
 bool waiters_choose_last(struct waiters *waiters, uint64_t hash, uint8_t db, int64_t after_ms);
 /* Returns how many requests wait for the key. */
 uint32_t waiters_count(struct waiters *waiters, uint64_t hash, uint8_t db);
-/* Removes at most `most` waiters from the front of a key's queue, and writes them to `who` in this order.
+/* Removes at most `max` waiters from the front of a key's queue, and writes them to `who` in this order.
  * Returns their number. */
-size_t waiters_take(struct waiters *waiters, uint64_t hash, uint8_t db, uint64_t *who, size_t most);
+size_t waiters_take(struct waiters *waiters, uint64_t hash, uint8_t db, uint64_t *who, size_t max);
 /* Calls `visit` for the first waiter of each queue in a database, or in all databases if db is -1. The stripe
  * is locked meanwhile. */
 void waiters_each_first(struct waiters *waiters, int db, void (*visit)(void *arg, uint64_t who), void *arg);

@@ -8,7 +8,7 @@ enum {
     INDEX_BITS = 14,
     HIGHEST = 64 - INDEX_BITS + 1, /* the highest value of a register */
     RUN_SHORT = 64,                /* the most zeros that one byte can stand for */
-    VALUE_MOST = 32,               /* the highest register in a sparse value */
+    VALUE_MAX = 32,               /* the highest register in a sparse value */
     VALUE_RUN = 4,
     OUT_OF_DATE = 0x80,
 };
@@ -242,7 +242,7 @@ static enum hll_change raise_sparse(uint8_t *value, size_t *len, uint32_t index,
 
 enum hll_change hll_raise(uint8_t *value, size_t *len, uint32_t index, uint8_t least)
 {
-    if (value[4] == SPARSE && least > VALUE_MOST)
+    if (value[4] == SPARSE && least > VALUE_MAX)
         hll_become_dense(value, len);
     return value[4] == SPARSE ? raise_sparse(value, len, index, least) : raise_dense(value, index, least);
 }

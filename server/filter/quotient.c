@@ -423,12 +423,12 @@ static double rate_of(double distinct, unsigned bits, unsigned fold)
 
 struct quotient_shape quotient_shape_for(uint64_t capacity, uint64_t most, double error)
 {
-    unsigned q = quotient_bits_for(capacity), q_most = quotient_bits_for(most);
-    unsigned bits = q_most + REMAINDER_BITS_MIN;
+    unsigned q = quotient_bits_for(capacity), q_max = quotient_bits_for(most);
+    unsigned bits = q_max + REMAINDER_BITS_MIN;
 
     CHECK(capacity > 0 && capacity <= most && most <= QUOTIENT_CAPACITY_MAX);
     CHECK(error >= QUOTIENT_ERROR_MIN && error <= QUOTIENT_ERROR_MAX);
-    while (bits < 64 && rate_of((double)most, bits, bits - q_most) > error)
+    while (bits < 64 && rate_of((double)most, bits, bits - q_max) > error)
         bits++;
     return (struct quotient_shape){.q = q, .r = bits - q, .fold = bits - q};
 }

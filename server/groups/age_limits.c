@@ -58,7 +58,7 @@ struct followed {
     pthread_mutex_t lock;
     int64_t settles_ms; /* see struct follow_answer; 0: nothing was dropped since the last time */
     int64_t settled_ms; /* when this was the case last, or will be */
-    struct limit limits[FOLLOWED_MOST];
+    struct limit limits[FOLLOWED_MAX];
     _Atomic uint32_t
         times[TIMES]; /* the lowest bits of each time, by the hash of what was deleted. 0: never */
 };
@@ -318,7 +318,7 @@ static void update(struct followed *f, instant now, const char *why)
     int64_t due = INT64_MAX;
     bool some = false;
 
-    for (unsigned i = 0; i < FOLLOWED_MOST; i++) {
+    for (unsigned i = 0; i < FOLLOWED_MAX; i++) {
         struct limit *l = &f->limits[i];
         int64_t until = l->seen_ms != 0 ? l->seen_ms + LOAD(l->max_age_ms) : 0, next = until;
         bool hidden = l->prefixes != NULL && until <= now.ms;
@@ -349,7 +349,7 @@ void followed_look(struct followed *f, instant now)
 
 static struct limit *find_limit(struct followed *f, struct slice name)
 {
-    for (unsigned i = 0; i < FOLLOWED_MOST; i++) {
+    for (unsigned i = 0; i < FOLLOWED_MAX; i++) {
         if (f->limits[i].prefixes != NULL && slice_equals(slice_of(f->limits[i].name), name))
             return &f->limits[i];
     }
@@ -368,15 +368,15 @@ static bool same_prefixes(const char *a, const char *b)
 }
 
 /* Finds the limits of all wishes. Those that are not wished any more become free first. */
-static void assign_limits(struct followed *f, struct wish wishes[FOLLOWED_MOST], unsigned len, instant now)
+static void assign_limits(struct followed *f, struct wish wishes[FOLLOWED_MAX], unsigned len, instant now)
 {
-    bool stays[FOLLOWED_MOST] = {false};
+    bool stays[FOLLOWED_MAX] = {false};
 
     for (unsigned i = 0; i < len; i++) {
         if ((wishes[i].limit = find_limit(f, slice_of(wishes[i].name))) != NULL)
             stays[wishes[i].limit - f->limits] = true;
     }
-    for (unsigned i = 0; i < FOLLOWED_MOST; i++) {
+    for (unsigned i = 0; i < FOLLOWED_MAX; i++) {
         if (!stays[i])
             f->limits[i].prefixes = NULL;
     }
@@ -406,7 +406,7 @@ static void assign_limits(struct followed *f, struct wish wishes[FOLLOWED_MOST],
 
 bool followed_set(struct followed *f, const char *text, uint8_t db, instant now, char why[FOLLOWED_ERROR_MAX])
 {
-    struct wish wishes[FOLLOWED_MOST];
+    struct wish wishes[FOLLOWED_MAX];
     unsigned len;
     struct rules *r = age_limits_parse(text, db, wishes, &len, why);
 
@@ -634,12 +634,12 @@ bool followed_adopt(struct followed *f, const char *name, struct slice text, ins
 
 /* ---- figures ---- */
 
-unsigned followed_stats(struct followed *f, instant now, struct followed_stats to[FOLLOWED_MOST])
+unsigned followed_stats(struct followed *f, instant now, struct followed_stats to[FOLLOWED_MAX])
 {
     unsigned len = 0;
     LOCKED(&f->lock);
 
-    for (unsigned i = 0; i < FOLLOWED_MOST; i++) {
+    for (unsigned i = 0; i < FOLLOWED_MAX; i++) {
         const struct limit *l = &f->limits[i];
 
         if (l->prefixes == NULL)

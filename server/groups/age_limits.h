@@ -23,7 +23,7 @@
 #include "server/groups/groups.h"
 
 enum {
-    FOLLOWED_MOST = 16,     /* limits with different names */
+    FOLLOWED_MAX = 16,     /* limits with different names */
     FOLLOWED_NAME_MAX = 40, /* bytes of a name, of `by` and of `system` */
     FOLLOWED_ERROR_MAX = 200,
 };
@@ -40,9 +40,9 @@ void followed_free(struct followed **followed);
 bool followed_set(struct followed *followed, const char *text, uint8_t db, instant now,
                   char why[FOLLOWED_ERROR_MAX]);
 
-/* Reads a time such as 10s, 500ms or 2m. Returns it in ms, or 0 if it is wrong, shorter than `least_ms`, or
+/* Reads a time such as 10s, 500ms or 2m. Returns it in ms, or 0 if it is wrong, shorter than `min_ms`, or
  * longer than 24 hours. */
-int64_t followed_read_age(struct slice word, int64_t least_ms);
+int64_t followed_read_age(struct slice word, int64_t min_ms);
 
 /* ---- keys ---- */
 
@@ -130,6 +130,6 @@ struct followed_stats {
     uint64_t to, hidings, drops;
 };
 /* Returns the number of limits. */
-unsigned followed_stats(struct followed *followed, instant now, struct followed_stats to[FOLLOWED_MOST]);
+unsigned followed_stats(struct followed *followed, instant now, struct followed_stats to[FOLLOWED_MAX]);
 
 #endif

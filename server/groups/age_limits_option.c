@@ -27,7 +27,7 @@ __attribute__((format(printf, 2, 3))) static bool refuse(char why[FOLLOWED_ERROR
 
 #define TEXT(word) (int)((word).len < 80 ? (word).len : 80), (const char *)(word).data
 
-int64_t followed_read_age(struct slice word, int64_t least_ms)
+int64_t followed_read_age(struct slice word, int64_t min_ms)
 {
     static const struct {
         const char *name;
@@ -42,7 +42,7 @@ int64_t followed_read_age(struct slice word, int64_t least_ms)
     if (number.len > 9 || !slice_to_i64(number, &count))
         return 0;
     for (unsigned i = 0; i < sizeof units / sizeof *units; i++) {
-        if (slice_is(unit, units[i].name) && count * units[i].ms >= least_ms &&
+        if (slice_is(unit, units[i].name) && count * units[i].ms >= min_ms &&
             count * units[i].ms <= AGE_MAX_MS)
             return count * units[i].ms;
     }
@@ -84,7 +84,7 @@ static bool read_db(struct slice word, uint8_t *db)
 }
 
 /* Reads all rules. `db` is for those that name no database. Returns false if there is a mistake. */
-static bool read_wishes(const char *text, uint8_t db, struct wish wishes[FOLLOWED_MOST], unsigned *len,
+static bool read_wishes(const char *text, uint8_t db, struct wish wishes[FOLLOWED_MAX], unsigned *len,
                         struct rules *r, char why[FOLLOWED_ERROR_MAX])
 {
     for (*len = 0; *text != '\0'; text += *text == ';') {
@@ -93,8 +93,8 @@ static bool read_wishes(const char *text, uint8_t db, struct wish wishes[FOLLOWE
 
         if (name.len == 0)
             continue;
-        if (*len == FOLLOWED_MOST)
-            return refuse(why, "there can be %d names at most", FOLLOWED_MOST);
+        if (*len == FOLLOWED_MAX)
+            return refuse(why, "there can be %d names at most", FOLLOWED_MAX);
         if (!copy_word(w->name, name))
             return refuse(why, "'%.*s' cannot be a name: use up to %d letters and digits", TEXT(name),
                           FOLLOWED_NAME_MAX);
@@ -117,7 +117,7 @@ static bool read_wishes(const char *text, uint8_t db, struct wish wishes[FOLLOWE
     return true;
 }
 
-struct rules *age_limits_parse(const char *text, uint8_t db, struct wish wishes[FOLLOWED_MOST], unsigned *len,
+struct rules *age_limits_parse(const char *text, uint8_t db, struct wish wishes[FOLLOWED_MAX], unsigned *len,
                                char why[FOLLOWED_ERROR_MAX])
 {
     size_t size = strlen(text) + 1, most = size / 2 + 1;

@@ -52,7 +52,7 @@ static inline bool copy_word(char to[FOLLOWED_NAME_MAX + 1], struct slice word)
 /* Parses the text of the option. `db` is the database of the limits that name none. Fills in `*len` wishes,
  * and returns their rules, which the caller frees. The field `limit` of each rule is only the index of its
  * wish. If the text is invalid or memory is short, returns NULL and writes the reason to `why`. */
-struct rules *age_limits_parse(const char *text, uint8_t db, struct wish wishes[FOLLOWED_MOST], unsigned *len,
+struct rules *age_limits_parse(const char *text, uint8_t db, struct wish wishes[FOLLOWED_MAX], unsigned *len,
                                char why[FOLLOWED_ERROR_MAX]);
 
 #endif

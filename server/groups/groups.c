@@ -19,7 +19,7 @@
 
 enum {
     FORGOTTEN_AT_ONCE = 256, /* readers may have to wait meanwhile */
-    SKIPPED_MOST = 1024,     /* see is_kept_long() */
+    SKIPPED_MAX = 1024,     /* see is_kept_long() */
 };
 
 struct groups {
@@ -31,7 +31,7 @@ struct groups {
     pthread_mutex_t lock;
     _Atomic uint64_t last_number; /* written under the lock */
     _Atomic bool wants_room;      /* written under the lock */
-    _Atomic uint32_t most;        /* see groups_most(). Written under the lock */
+    _Atomic uint32_t limit;        /* see groups_limit(). Written under the lock */
     struct begun begun;
     /* The note at which the search of groups_forget() continues. If its group was dropped again, the number
      * differs, and the cursor is ignored. */
@@ -51,7 +51,7 @@ struct groups *groups_new(uint64_t seed)
     if (g == NULL)
         return NULL;
     g->seed = seed;
-    g->most = GROUPS_MOST;
+    g->limit = GROUPS_PER_DROP_MAX;
     g->last_number = wrap_start(32); /* herd protection stores the lower half */
     pthread_mutex_init(&g->lock, NULL);
     if (!noted_init(&g->table))
@@ -75,15 +75,15 @@ void groups_free(struct groups **groups)
 
 void groups_set_memory(struct groups *g, uint64_t bytes)
 {
-    uint64_t most = bytes / GROUPS_MEMORY_PER_NOTE;
+    uint64_t limit = bytes / GROUPS_MEMORY_PER_NOTE;
     LOCKED(&g->lock);
 
-    g->most = most < GROUPS_MOST ? GROUPS_MOST : most < GROUPS_NOTED_MAX ? (uint32_t)most : GROUPS_NOTED_MAX;
+    g->limit = limit < GROUPS_PER_DROP_MAX ? GROUPS_PER_DROP_MAX : limit < GROUPS_NOTED_MAX ? (uint32_t)limit : GROUPS_NOTED_MAX;
 }
 
-uint32_t groups_most(const struct groups *g)
+uint32_t groups_limit(const struct groups *g)
 {
-    return LOAD(g->most);
+    return LOAD(g->limit);
 }
 
 uint64_t groups_bytes(const struct groups *g)
@@ -224,14 +224,14 @@ static void begin_change(struct groups *g)
     racy_fence_release(); /* pairs with the acquire fence in look() */
 }
 
-static uint32_t most_of(const struct groups *g, bool is_hidden)
+static uint32_t limit_of(const struct groups *g, bool is_hidden)
 {
-    return (is_hidden ? GROUPS_HIDDEN_FACTOR : 1) * groups_most(g);
+    return (is_hidden ? GROUPS_HIDDEN_FACTOR : 1) * groups_limit(g);
 }
 
-static bool is_nearly_full(uint32_t len, uint32_t most)
+static bool is_nearly_full(uint32_t len, uint32_t limit)
 {
-    return len >= most / 4 * 3;
+    return len >= limit / 4 * 3;
 }
 
 static void end_change(struct groups *g)
@@ -239,8 +239,8 @@ static void end_change(struct groups *g)
     const struct noted_table *t = &g->table;
 
     atomic_store_explicit(&g->version, LOAD(g->version) + 1, memory_order_release);
-    STORE(g->wants_room, is_nearly_full(t->lists[false].len, most_of(g, false)) ||
-                             is_nearly_full(t->lists[true].len, most_of(g, true)) ||
+    STORE(g->wants_room, is_nearly_full(t->lists[false].len, limit_of(g, false)) ||
+                             is_nearly_full(t->lists[true].len, limit_of(g, true)) ||
                              is_nearly_full(LOAD(t->lengths_len), GROUPS_LENGTHS_NOTED));
 }
 
@@ -255,7 +255,7 @@ static struct noted_key key_of(const struct groups *g, const struct group_drop *
 
 /* The different lengths of the prefixes of one drop. */
 struct lengths {
-    uint32_t len, of[GROUPS_LENGTHS_MOST];
+    uint32_t len, of[GROUPS_LENGTHS_MAX];
 };
 
 /* Adds a length if it is not in the list yet. Returns false if there are too many. */
@@ -265,7 +265,7 @@ static bool add_length(struct lengths *l, uint32_t len)
         if (l->of[i] == len)
             return true;
     }
-    if (l->len == GROUPS_LENGTHS_MOST)
+    if (l->len == GROUPS_LENGTHS_MAX)
         return false;
     l->of[l->len++] = len;
     return true;
@@ -274,7 +274,7 @@ static bool add_length(struct lengths *l, uint32_t len)
 bool groups_fit_at_all(enum group_kind kind, const struct slice *names, unsigned len)
 {
     struct lengths lengths = {0};
-    bool fit = len <= GROUPS_MOST;
+    bool fit = len <= GROUPS_PER_DROP_MAX;
 
     for (unsigned i = 0; i < len && fit && kind == GROUP_PREFIX; i++)
         fit = add_length(&lengths, (uint32_t)names[i].len);
@@ -295,9 +295,9 @@ static bool make_room(struct groups *g, const struct group_drop *drop)
         if (key.len != NOTED_TAG && !noted_has_length(t, key.len) && !add_length(&lengths, key.len))
             return false;
     }
-    if (more > 0 && t->lists[drop->is_hidden].len + more > most_of(g, drop->is_hidden))
+    if (more > 0 && t->lists[drop->is_hidden].len + more > limit_of(g, drop->is_hidden))
         return false;
-    if (drop->begun_by != 0 && g->begun.names + drop->len > groups_most(g))
+    if (drop->begun_by != 0 && g->begun.names + drop->len > groups_limit(g))
         return false;
     return LOAD(t->lengths_len) + lengths.len <= GROUPS_LENGTHS_NOTED && noted_reserve(t, more);
 }
@@ -397,7 +397,7 @@ static bool is_kept_long(instant keep, instant keep_if_room, instant now)
 }
 
 /* The work of one groups_forget(). Each search begins with the oldest entry. If it has to give up after
- * SKIPPED_MOST, a second search continues where that of the previous call has ended. */
+ * SKIPPED_MAX, a second search continues where that of the previous call has ended. */
 struct forgetting {
     struct groups_swept swept;
     instant now;
@@ -407,7 +407,7 @@ struct forgetting {
 /* Returns the drop at which the search has given up, or NULL. */
 static struct begun_drop *settle_from(struct groups *g, struct begun_drop *d, struct forgetting *f)
 {
-    for (unsigned skipped = 0; d != NULL && f->done < FORGOTTEN_AT_ONCE && skipped < SKIPPED_MOST;) {
+    for (unsigned skipped = 0; d != NULL && f->done < FORGOTTEN_AT_ONCE && skipped < SKIPPED_MAX;) {
         struct begun_drop *next = d->next;
 
         if (!must_keep(g, d->keep, d->keep_if_room, f->now)) {
@@ -437,7 +437,7 @@ static struct noted *forget_from(struct groups *g, struct noted *n, struct forge
 {
     bool changes = false;
 
-    for (unsigned skipped = 0; n != NULL && f->done < FORGOTTEN_AT_ONCE && skipped < SKIPPED_MOST;) {
+    for (unsigned skipped = 0; n != NULL && f->done < FORGOTTEN_AT_ONCE && skipped < SKIPPED_MAX;) {
         instant keep = {n->keep_s * INT64_C(1000)}, keep_if_room = {n->keep_if_room_s * INT64_C(1000)};
         bool has_stale = f->swept.spared_until.ms != 0 && LOAD(n->stale_until_ms) >= f->swept.spared_until.ms;
         bool is_swept = LOAD(n->number) <= f->swept.number;

@@ -28,8 +28,8 @@
 
 enum {
     /* Limits of one drop. Nodes of earlier versions have room for no more. */
-    GROUPS_MOST = 4096,
-    GROUPS_LENGTHS_MOST = 24, /* different lengths of prefixes */
+    GROUPS_PER_DROP_MAX = 4096,
+    GROUPS_LENGTHS_MAX = 24, /* different lengths of prefixes */
     /* Limits of all notes. Their number grows with the memory, because a walk through all items must pay off
      * for a fixed share of notes (store/dropped.c). */
     GROUPS_MEMORY_PER_NOTE = 1024,
@@ -64,7 +64,7 @@ void groups_free(struct groups **groups);
 /* Sets the size of the store, which limits the number of notes. */
 void groups_set_memory(struct groups *groups, uint64_t bytes);
 /* Returns that limit. Hidden databases have more room beside it. */
-uint32_t groups_most(const struct groups *groups);
+uint32_t groups_limit(const struct groups *groups);
 /* Returns the memory that the notes use. It is not part of the heap. */
 uint64_t groups_bytes(const struct groups *groups);
 void groups_check(struct groups *groups);

@@ -15,7 +15,7 @@
 #include "server/push/park.h"
 
 /* If the disk is slower than the clients, so many bytes of changes may wait, or this part of maxmemory. */
-enum { BACKLOG_MOST = 256 << 20, BACKLOG_PART = 8 };
+enum { BACKLOG_MAX = 256 << 20, BACKLOG_PART = 8 };
 
 bool backup_init(struct server *server)
 {
@@ -79,7 +79,7 @@ const char *backup_refusal(struct server *server)
 struct journal_reader *backup_subscribe(struct server *server, void (*wake)(void *arg))
 {
     const struct journal_wish wish = {.walks = true,
-                                      .backlog_max = server_at_most(server, BACKLOG_MOST, BACKLOG_PART),
+                                      .backlog_max = server_at_most(server, BACKLOG_MAX, BACKLOG_PART),
                                       .wake = wake,
                                       .arg = server->backup};
 

@@ -20,7 +20,7 @@ void backup_free(struct server *server);
 /* ---- CORRAL BACKUP ---- */
 
 enum backup_phase { BACKUP_WALKS, BACKUP_WALKED, BACKUP_COMPLETE };
-enum { BACKUP_PAUSE_MOST_MS = 1000 };
+enum { BACKUP_PAUSE_MAX_MS = 1000 };
 
 /* These end the backup of a client that has disconnected, or is silent. Worker 0 calls the second one. */
 void backup_stream_leave(struct server *server, const struct session *session);

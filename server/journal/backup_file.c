@@ -12,7 +12,7 @@
 #include "server/base/process/file_beside.h"
 
 enum {
-    WRITERS_MOST = 100, /* of backups with the same name, at the same time */
+    WRITERS_MAX = 100, /* of backups with the same name, at the same time */
     LOCK_MS = 60 * 1000,
     LOCK_LOOK_MS = 5,
     ENDING_MAX = BACKUP_NODE_MAX + 40, /* what this file adds to a path */
@@ -135,7 +135,7 @@ static const char *create(struct backup_file *f)
     char name[PATH_MAX], beside[PATH_MAX + sizeof ".new"];
     const char *why;
 
-    for (int i = 1; i <= WRITERS_MOST; i++) {
+    for (int i = 1; i <= WRITERS_MAX; i++) {
         snprintf(name, sizeof name, i == 1 ? "%s" : "%s.%d", f->path, i);
         snprintf(beside, sizeof beside, "%s.new", name);
         if (is_being_written(beside))

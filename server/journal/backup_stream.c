@@ -218,7 +218,7 @@ static void cut(struct exec *x, struct backup_stream *s, struct slice word)
 {
     int64_t ms;
 
-    if (!slice_to_i64(word, &ms) || ms < 0 || ms > BACKUP_PAUSE_MOST_MS) {
+    if (!slice_to_i64(word, &ms) || ms < 0 || ms > BACKUP_PAUSE_MAX_MS) {
         reply_not_integer(x);
     } else if (!s->has_walked || s->is_finished) {
         reply_err(x, "CUT is possible only between the end of the walk and FINISH");

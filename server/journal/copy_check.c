@@ -14,8 +14,8 @@
 
 enum {
     KEPT_PART = 32,         /* the kept keys may use this part of maxmemory */
-    KEPT_MOST = 64 << 20,   /* and at most so many bytes */
-    COPY_LEAST = 16 << 20,  /* the copy has room for expired keys and for its own tables */
+    KEPT_MAX = 64 << 20,   /* and at most so many bytes */
+    COPY_MIN = 16 << 20,  /* the copy has room for expired keys and for its own tables */
     LOOK_MS = 100,          /* the least time between two comparisons */
     PAUSE_TIMES = 20,       /* and the pause is so many times as long as the comparison */
     EXPIRES_SOON_MS = 5000, /* other workers may remove such keys during the comparison */
@@ -48,7 +48,7 @@ static void begin(struct copy_check *c, struct worker *w, uint64_t kept_max)
 
     c->has_walked = false;
     c->compared = 0;
-    if ((c->copy = replay_begin_apart(COPY_LEAST + 2 * kept_max, true)) == NULL ||
+    if ((c->copy = replay_begin_apart(COPY_MIN + 2 * kept_max, true)) == NULL ||
         (c->reader = journal_subscribe(w->server->journal, &wish)) == NULL)
         rest(c);
 }
@@ -190,7 +190,7 @@ static bool has_rules(struct server *server)
 
 static void look(struct copy_check *c, struct worker *w)
 {
-    uint64_t kept_max = server_at_most(w->server, KEPT_MOST, KEPT_PART);
+    uint64_t kept_max = server_at_most(w->server, KEPT_MAX, KEPT_PART);
     struct store_stats stats;
 
     c->next_look = after(w->steady, (span){LOOK_MS});

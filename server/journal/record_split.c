@@ -12,7 +12,7 @@ static void skip_head(struct record_in *in)
 
     skip_numbers(in, (unsigned)((bits & HEAD_EXPIRES) != 0) + ((bits & HEAD_CAS) != 0));
     if (bits & HEAD_TAGS)
-        (void)record_bytes(in, record_at_most(in, STORE_TAGS_MOST) * RECORD_TAG_BYTES);
+        (void)record_bytes(in, record_at_most(in, STORE_TAGS_MAX) * RECORD_TAG_BYTES);
 }
 
 static void split_key(struct record_in *in, struct record *record)

@@ -310,7 +310,7 @@ static void take_head(const struct replay *r, struct record_in *in, struct store
         v->expires.ms = v->expires.ms > 0 ? v->expires.ms : 1; /* 0 would mean that it never expires */
     }
     v->cas = bits & HEAD_CAS ? record_number(in) : 0;
-    tags->len = bits & HEAD_TAGS ? (unsigned)record_at_most(in, STORE_TAGS_MOST) : 0;
+    tags->len = bits & HEAD_TAGS ? (unsigned)record_at_most(in, STORE_TAGS_MAX) : 0;
     for (unsigned i = 0; i < tags->len; i++) {
         struct slice tag = record_bytes(in, RECORD_TAG_BYTES);
 
@@ -358,7 +358,7 @@ static enum applied build(const struct replay *r, struct store_value *v, struct 
 
 static enum applied store_value(struct replay *r, const struct key *key, const struct store_value *v)
 {
-    size_t from_heap = r->frame != NULL && v->head.len >= SPENT_BUFFER_LEAST ? v->head.len : 0;
+    size_t from_heap = r->frame != NULL && v->head.len >= SPENT_BUFFER_MIN ? v->head.len : 0;
     enum store_status status;
     struct store_edit e;
 

@@ -8,7 +8,7 @@ enum { ROWS = 4, CELLS = 4096 };
 struct top_keys {
     uint64_t cells[ROWS][CELLS];
     unsigned len, cap;
-    uint64_t least; /* the lowest weight in the list; 0 while the list is not full */
+    uint64_t min_weight; /* the lowest weight in the list; 0 while the list is not full */
     struct top_key *keys;
 };
 
@@ -30,7 +30,7 @@ void top_keys_clear(struct top_keys *h)
         free((void *)(uintptr_t)h->keys[i].name.data);
     memset(h->cells, 0, sizeof h->cells);
     h->len = 0;
-    h->least = 0;
+    h->min_weight = 0;
 }
 
 void top_keys_free(struct top_keys **table)
@@ -108,14 +108,14 @@ static void list(struct top_keys *h, const struct top_key *key, uint64_t estimat
     }
     place->weight = estimate;
     if (h->len == h->cap)
-        h->least = lightest(h)->weight;
+        h->min_weight = lightest(h)->weight;
 }
 
 void top_keys_add(struct top_keys *h, const struct top_key *key)
 {
     uint64_t estimate = estimate_with(h, key->hash, key->weight);
 
-    if (estimate > h->least)
+    if (estimate > h->min_weight)
         list(h, key, estimate);
 }
 
@@ -151,7 +151,7 @@ static int heaviest_first(const void *a, const void *b)
 }
 
 unsigned top_keys_merge(struct top_keys *const tables[], unsigned tables_len, struct top_key *out,
-                        unsigned most)
+                        unsigned max)
 {
     struct top_key *all;
     unsigned listed = 0, len = 0;
@@ -175,8 +175,8 @@ unsigned top_keys_merge(struct top_keys *const tables[], unsigned tables_len, st
         len++;
     }
     qsort(all, len, sizeof *all, heaviest_first);
-    if (len > most)
-        len = most;
+    if (len > max)
+        len = max;
     memcpy(out, all, len * sizeof *all);
     free(all);
     return len;

@@ -28,8 +28,8 @@ void top_keys_add(struct top_keys *table, const struct top_key *key);
 void top_keys_clear(struct top_keys *table);
 
 /* Writes the heaviest keys of all tables to `out`, beginning with the heaviest one, and returns their number,
- * at most `most`. `tables` may contain NULL. The names point into the tables. */
+ * at most `max`. `tables` may contain NULL. The names point into the tables. */
 unsigned top_keys_merge(struct top_keys *const tables[], unsigned tables_len, struct top_key *out,
-                        unsigned most);
+                        unsigned max);
 
 #endif

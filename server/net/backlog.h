@@ -23,19 +23,19 @@ enum {
     BACKLOG_LOOK_MS = 25, /* time between two checks of a client from which the worker does not read */
     BACKLOG_LAST_MS = 10000,
     /* Each client may leave this many bytes unread, or half of its output limit if that is less. */
-    BACKLOG_LEAST = 8 << 20,
+    BACKLOG_MIN = 8 << 20,
 };
 
 /* If all fields are 0, the client takes its replies. */
 struct backlog {
-    size_t most;      /* allowed unread bytes; 0: the minimum */
+    size_t allowed;      /* allowed unread bytes; 0: the minimum */
     size_t untaken;   /* bytes that the client's machine had not acknowledged at the last check */
     int64_t still_ms; /* since when `untaken` has not decreased, in ticks; 0: not checked yet */
 };
 
 /* Returns how many bytes of replies may be pending while the worker still reads from the client. `limit` is
  * the client's output limit. */
-size_t backlog_most(const struct backlog *backlog, size_t limit);
+size_t backlog_allowed(const struct backlog *backlog, size_t limit);
 /* Checks a client from which the worker does not read at the moment. `untaken` is the number of bytes that
  * its machine has not acknowledged. `scarce` means that the clients together already use much memory. Returns
  * true if the worker should read from the client again. */

@@ -149,7 +149,7 @@ static void turn_away(struct listener *l, int fd, const struct refusal *refusal)
 
 /* Clients at a Unix socket may use some connections above maxclients. Root and the user of the node may use
  * as many again, because an application may use the Unix socket, too. */
-static uint32_t most_clients(const struct listener *l, enum standing standing)
+static uint32_t client_limit(const struct listener *l, enum standing standing)
 {
     return (uint32_t)option_live(&l->server->options, maxclients) + (l->family == AF_UNIX ? KEPT_PLACES : 0) +
            (standing == STANDING_OWNER ? KEPT_PLACES : 0);
@@ -164,7 +164,7 @@ static const struct refusal *refusal_for(struct listener *l, const char *remote,
     struct counters *counters = &l->acceptor->counters;
     uint32_t per_address = (uint32_t)option_live(&server->options, maxclients_per_address);
 
-    if (atomic_load_explicit(&server->clients, memory_order_relaxed) >= most_clients(l, standing)) {
+    if (atomic_load_explicit(&server->clients, memory_order_relaxed) >= client_limit(l, standing)) {
         counter_add(counters, connections_rejected, 1);
         return &too_many;
     }

@@ -197,7 +197,7 @@ bool memory_is_much(const struct server *server, uint64_t bytes)
 {
     enum { PART = 64 };
 
-    return bytes >= SPENT_BUFFER_LEAST && bytes >= server_memory_limit(&server->options) / PART;
+    return bytes >= SPENT_BUFFER_MIN && bytes >= server_memory_limit(&server->options) / PART;
 }
 
 void memory_on_stored(struct worker *w)
@@ -209,9 +209,9 @@ void memory_on_stored(struct worker *w)
 void memory_make_way(struct server *server, uint64_t bytes)
 {
     /* Freeing this much takes a few milliseconds. The threads that need memory next free the rest. */
-    enum { MOST = 1 << 20 };
+    enum { BYTES_MAX = 1 << 20 };
 
-    store_give_way(server->store, 2 * (bytes < MOST ? bytes : MOST));
+    store_give_way(server->store, 2 * (bytes < BYTES_MAX ? bytes : BYTES_MAX));
 }
 
 void memory_on_shortage(struct worker *w, uint64_t bytes)

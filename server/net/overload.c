@@ -6,8 +6,8 @@
 #include "server/net/conn.h"
 #include "server/net/memory.h"
 
-/* With less than LEAST_BYTES for all clients, the node could not even answer an administrator. */
-enum { LEAST_BYTES = 1 << 20, MEASURE_BYTES = 4 << 20, ARRIVING_BYTES = 4 << 20 };
+/* With less than MIN_BYTES for all clients, the node could not even answer an administrator. */
+enum { MIN_BYTES = 1 << 20, MEASURE_BYTES = 4 << 20, ARRIVING_BYTES = 4 << 20 };
 
 uint64_t server_client_bytes(struct server *server)
 {
@@ -22,7 +22,7 @@ uint64_t server_client_bytes_max(struct server *server)
     uint64_t max =
         option_share(option_live(&server->options, maxmemory_clients), server_memory_limit(&server->options));
 
-    return max == 0 || max > LEAST_BYTES ? max : LEAST_BYTES;
+    return max == 0 || max > MIN_BYTES ? max : MIN_BYTES;
 }
 
 bool overload_is_on(struct server *server)
@@ -182,7 +182,7 @@ void overload_shed(struct worker *w)
 }
 
 /* the size that is always allowed for a request, however little memory is left */
-enum { REQUEST_LEAST = 64 * 1024 };
+enum { REQUEST_MIN = 64 * 1024 };
 
 void worker_set_limits(struct worker *w)
 {
@@ -196,7 +196,7 @@ void worker_set_limits(struct worker *w)
         if (replies > clients)
             replies = (size_t)clients;
         if (request > left)
-            request = left > REQUEST_LEAST ? (size_t)left : REQUEST_LEAST;
+            request = left > REQUEST_MIN ? (size_t)left : REQUEST_MIN;
     }
     w->out.limit = replies;
     w->request_max = request;

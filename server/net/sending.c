@@ -112,7 +112,7 @@ bool conn_is_over_limit(struct conn *c, size_t pending)
 
 bool conn_has_caught_up(const struct conn *c)
 {
-    size_t enough = c->session.producer != NULL ? 0 : backlog_most(&c->backlog, conn_output_limit(c)) / 2;
+    size_t enough = c->session.producer != NULL ? 0 : backlog_allowed(&c->backlog, conn_output_limit(c)) / 2;
 
     return c->withheld == NULL && out_pending(&c->pending) <= enough;
 }
@@ -137,7 +137,7 @@ bool conn_is_stuck(struct conn *c)
 
 bool conn_may_leave_more(const struct conn *c)
 {
-    return out_pending(&c->pending) < c->backlog.most;
+    return out_pending(&c->pending) < c->backlog.allowed;
 }
 
 /* The replies of one turn are longer than allowed, or there was not enough memory for them. This affects only
@@ -164,7 +164,7 @@ static bool leave_pending(struct conn *c)
     atomic_store_explicit(&c->session.output_bytes, pending, memory_order_relaxed);
     if (c->taken_ms == 0 && pending > 0)
         c->taken_ms = c->worker->ticks_ms;
-    c->paused = pending > backlog_most(&c->backlog, conn_output_limit(c));
+    c->paused = pending > backlog_allowed(&c->backlog, conn_output_limit(c));
     if (c->paused)
         counter_add(c->worker->exec.counters, client_held_back, 1);
     return !c->pending.failed && !conn_is_over_limit(c, pending);

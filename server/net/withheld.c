@@ -84,7 +84,7 @@ static bool keep(struct conn *c, struct withheld *h, size_t mark, size_t pins)
     }
     out_split(&w->out, mark, pins, &h->out);
     bytes = withheld_bytes(c);
-    if (!conn_is_link(c) && bytes > backlog_most(&c->backlog, conn_output_limit(c)))
+    if (!conn_is_link(c) && bytes > backlog_allowed(&c->backlog, conn_output_limit(c)))
         c->paused = true; /* a disk or a standby may take seconds */
     return !h->out.failed && !conn_is_over_limit(c, bytes);
 }

@@ -8,8 +8,8 @@
 #include <stdint.h>
 
 /* Returns the delay in milliseconds. `attempt` is 0 after the first failure. `rng` is a random number. */
-int64_t backoff_ms(unsigned attempt, int64_t base_ms, int64_t most_ms, uint64_t rng);
+int64_t backoff_ms(unsigned attempt, int64_t base_ms, int64_t max_ms, uint64_t rng);
 /* Returns how long `retries` retries can wait in total, at most. */
-int64_t backoff_most_ms(unsigned retries, int64_t base_ms, int64_t most_ms);
+int64_t backoff_max_ms(unsigned retries, int64_t base_ms, int64_t max_ms);
 
 #endif

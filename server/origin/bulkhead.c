@@ -38,7 +38,7 @@ struct in_line *bulkhead_next(struct bulkhead *b, bool patient)
 {
     struct in_line *one = b->line.first;
 
-    if (b->inside >= b->most)
+    if (b->inside >= b->max)
         return NULL;
     if (patient && b->patient.first != NULL && (one == NULL || b->patient_next))
         one = b->patient.first;

@@ -19,7 +19,7 @@ struct bulkhead_queue {
 };
 
 struct bulkhead {
-    unsigned inside, most;
+    unsigned inside, max;
     struct bulkhead_queue line, patient;
     bool patient_next;
 };

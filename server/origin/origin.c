@@ -38,7 +38,7 @@ struct origin *origin_new(struct origin_rules **rules, const struct options *opt
     o->options = options;
     o->loop = loop;
     o->timers = timers;
-    o->bulkhead.most = (unsigned)o->rule.in_flight;
+    o->bulkhead.max = (unsigned)o->rule.in_flight;
     o->rng = (uint64_t)clock_ticks_ns() | 1;
     o->again.fire = on_again;
     pthread_mutex_init(&o->said_lock, NULL);
@@ -76,13 +76,13 @@ const char *origin_refuses(const struct origin *o, struct slice name)
 enum origin_place origin_reserve(struct origin *o)
 {
     int64_t shut = atomic_load_explicit(&o->shut_until_ms, memory_order_relaxed);
-    unsigned most = (unsigned)o->rule.in_flight + (unsigned)option_live(o->options, origin_queue_limit);
+    unsigned max = (unsigned)o->rule.in_flight + (unsigned)option_live(o->options, origin_queue_limit);
 
     if (shut != 0 && origin_ticks_ms() < shut) {
         origin_count(o, refused_breaker);
         return PLACE_SHUT;
     }
-    if (atomic_fetch_add_explicit(&o->jobs, 1, memory_order_relaxed) < most)
+    if (atomic_fetch_add_explicit(&o->jobs, 1, memory_order_relaxed) < max)
         return PLACE_KEPT;
     origin_unreserve(o);
     origin_count(o, refused_bulkhead);
@@ -123,7 +123,7 @@ int64_t origin_max_wait_ms(const struct origin *o)
     unsigned retries = (unsigned)o->rule.retries;
 
     return (int64_t)o->rule.timeout_ms * (retries + 1) +
-           backoff_most_ms(retries, option_live(o->options, origin_retry_base_ms),
+           backoff_max_ms(retries, option_live(o->options, origin_retry_base_ms),
                            option_live(o->options, origin_retry_max_ms));
 }
 
@@ -183,12 +183,12 @@ static void note_failure(struct job *job, int64_t retry_after_s)
 {
     struct origin *o = job->origin;
     enum breaker_state before = o->breaker.state;
-    int64_t now = origin_ticks_ms(), most_ms = option_live(o->options, origin_retry_after_max_ms);
+    int64_t now = origin_ticks_ms(), max_ms = option_live(o->options, origin_retry_after_max_ms);
 
     breaker_failed(&o->breaker, now, (unsigned)option_live(o->options, origin_breaker_failures),
                    option_live(o->options, origin_breaker_open_ms));
-    if (retry_after_s > 0 && most_ms > 0) {
-        breaker_told(&o->breaker, now + (retry_after_s < most_ms / 1000 ? retry_after_s * 1000 : most_ms));
+    if (retry_after_s > 0 && max_ms > 0) {
+        breaker_told(&o->breaker, now + (retry_after_s < max_ms / 1000 ? retry_after_s * 1000 : max_ms));
         origin_count(o, retry_after);
     }
     if (is_write(job))

@@ -4,14 +4,14 @@ enum {
     MS = 1000000,
     EARNS_PERCENT = 200,
     EARNS_RISE = 40, /* at most, with each review. One pause does not show that the machine has a free CPU */
-    CREDIT_MOST = 2 * MS, /* of credit and of debt, so the worker notices at once when its load changes */
+    CREDIT_MAX = 2 * MS, /* of credit and of debt, so the worker notices at once when its load changes */
     REVIEW = 20 * MS,
-    COUNTS_MOST =
+    COUNTED_MAX =
         200 * MS, /* of the time between two reviews. One slow request or a freeze is no saturation */
     SATURATED_PERCENT = 85,
     UNPACKING_PERCENT = 2,
     THAWS_AFTER_MS = 3000,
-    SATURATED_MOST_MS = 4000, /* so thawing continues at once after a break of less than a second */
+    SATURATED_MAX_MS = 4000, /* so thawing continues at once after a break of less than a second */
 };
 
 static int64_t within(int64_t n, int64_t least, int64_t most)
@@ -23,8 +23,8 @@ bool pack_budget_waited(struct pack_budget *l, int64_t from, int64_t to)
 {
     int64_t waited = within(to - from, 0, INT64_MAX / EARNS_PERCENT);
 
-    l->credit = within(l->credit - (from - l->woke), -CREDIT_MOST, CREDIT_MOST);
-    l->credit = within(l->credit + waited * l->earns / 100, -CREDIT_MOST, CREDIT_MOST);
+    l->credit = within(l->credit - (from - l->woke), -CREDIT_MAX, CREDIT_MAX);
+    l->credit = within(l->credit + waited * l->earns / 100, -CREDIT_MAX, CREDIT_MAX);
     l->waited += waited;
     l->woke = to;
     return to - l->reviewed >= REVIEW;
@@ -32,7 +32,7 @@ bool pack_budget_waited(struct pack_budget *l, int64_t from, int64_t to)
 
 void pack_budget_review(struct pack_budget *l, int64_t now, int64_t delay, int64_t unpacking)
 {
-    int64_t length = now - l->reviewed, counts = within(length, 0, COUNTS_MOST);
+    int64_t length = now - l->reviewed, counts = within(length, 0, COUNTED_MAX);
     int64_t idle = l->waited - (delay != 0 ? within(delay - l->delay, 0, l->waited) : 0);
     bool is_saturated = idle < length / 100 * (100 - SATURATED_PERCENT);
 
@@ -42,7 +42,7 @@ void pack_budget_review(struct pack_budget *l, int64_t now, int64_t delay, int64
 
     l->earns = within(earns, 0, within(l->earns + EARNS_RISE, 0, EARNS_PERCENT));
     l->saturated =
-        within(l->saturated + (is_saturated ? counts : -counts), 0, (int64_t)SATURATED_MOST_MS * MS);
+        within(l->saturated + (is_saturated ? counts : -counts), 0, (int64_t)SATURATED_MAX_MS * MS);
     l->thaws = is_saturated && l->saturated >= (int64_t)THAWS_AFTER_MS * MS &&
                unpacking - l->unpacking > length / 100 * UNPACKING_PERCENT;
     l->reviewed = now;

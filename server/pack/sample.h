@@ -37,9 +37,9 @@ struct sample_result sample_try(const struct sample *sample, struct packer *pack
  * the others have to shrink by a third. */
 static inline bool sample_is_worth_it(struct sample_result r)
 {
-    enum { SAVED_LEAST = 3 }; /* percent of all bytes */
+    enum { SAVED_MIN = 3 }; /* percent of all bytes */
 
-    return (r.share - r.plain) * 100 < (1 - r.plain) * SAMPLE_WORTH_IT && (1 - r.share) * 100 >= SAVED_LEAST;
+    return (r.share - r.plain) * 100 < (1 - r.plain) * SAMPLE_WORTH_IT && (1 - r.share) * 100 >= SAVED_MIN;
 }
 
 #endif

@@ -11,7 +11,7 @@
 #include "server/push/events.h"
 #include "server/push/pubsub.h"
 
-enum { HAPPENED_MOST = 16 << 20 }; /* bytes of events that wait to be sent, for each worker */
+enum { HAPPENED_MAX = 16 << 20 }; /* bytes of events that wait to be sent, for each worker */
 
 /* The wishes of one node. */
 struct wishes_of {
@@ -126,7 +126,7 @@ void event_interest_look(struct server *server, struct slice channel, struct sli
     for (const struct wishes_of *node = w->nodes; node != NULL; node = node->next) {
         if (node->len == 0 || !is_wished(node, channel))
             continue;
-        if (me->happened.len > HAPPENED_MOST) {
+        if (me->happened.len > HAPPENED_MAX) {
             counter_add(me->exec.counters, push_dropped, 1);
             continue;
         }

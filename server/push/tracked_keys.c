@@ -7,7 +7,7 @@
 
 #include "server/base/check.h"
 
-enum { SLOTS_LEAST = 16, SLOTS_MOST = 1 << 30 };
+enum { SLOTS_MIN = 16, SLOTS_MAX = 1 << 30 };
 
 /* Returns the form of a hash that the table stores. It is never 0. */
 static uint32_t stored(uint32_t hash)
@@ -64,7 +64,7 @@ struct tracked *tracked_keys_find(const struct tracked_keys *set, uint32_t hash,
 bool tracked_keys_add(struct tracked_keys *set, struct tracked *key)
 {
     if (set->len == set->slots / 4 * 3 &&
-        (set->slots == SLOTS_MOST || !resize(set, set->slots > 0 ? 2 * set->slots : SLOTS_LEAST)))
+        (set->slots == SLOTS_MAX || !resize(set, set->slots > 0 ? 2 * set->slots : SLOTS_MIN)))
         return false;
     place(set, key->hash, key);
     DL_APPEND(set->oldest, key);
@@ -94,7 +94,7 @@ void tracked_keys_remove(struct tracked_keys *set, struct tracked *key)
     close_gap(set, i);
     DL_DELETE(set->oldest, key);
     set->len--;
-    if (set->slots > SLOTS_LEAST && set->len < set->slots / 8)
+    if (set->slots > SLOTS_MIN && set->len < set->slots / 8)
         (void)resize(set, set->slots / 2);
 }
 

@@ -296,7 +296,7 @@ static void look_at_batch(struct worker *w, unsigned done, uint64_t ns)
 {
     const struct request *first = &w->batch->entries[0].request;
 
-    if (ns < atomic_load_explicit(&w->server->slow_requests->least_ns, memory_order_relaxed) || ns == 0 ||
+    if (ns < atomic_load_explicit(&w->server->slow_requests->min_ns, memory_order_relaxed) || ns == 0 ||
         first->argc == 0)
         return;
     /* `done` is 0 if the first request waits. */

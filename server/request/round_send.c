@@ -8,7 +8,7 @@
 #include "server/nodes/remote/link/detour.h"
 #include "server/nodes/remote/link/link.h"
 
-_Static_assert((int)BATCH == (int)PEER_BUNDLE_MOST, "a node takes and remembers no more requests");
+_Static_assert((int)BATCH == (int)PEER_BUNDLE_MAX, "a node takes and remembers no more requests");
 
 struct target *round_target(struct round *r, uint16_t node)
 {
@@ -153,7 +153,7 @@ struct ask *round_ask(struct round *r, struct target *t, bool bundled, uint32_t 
 {
     struct ask *a;
 
-    if (t->bundle != NULL && (!bundled || t->bundle->users == PEER_BUNDLE_MOST))
+    if (t->bundle != NULL && (!bundled || t->bundle->users == PEER_BUNDLE_MAX))
         round_flush(r, t);
     if (t->is_closed)
         return NULL;

@@ -10,7 +10,7 @@
 #include "server/nodes/remote/gather/several_nodes.h"
 
 enum {
-    RESENT_MOST = 64,      /* at one turn, because a node may leave most of them out again */
+    RESENT_MAX = 64,      /* at one turn, because a node may leave most of them out again */
     UNUSED_BYTES = 1 << 20 /* with more replies in the queue, only the nodes of its first request are asked */
 };
 
@@ -98,7 +98,7 @@ static void __attribute__((noinline)) resume_ready(struct exec *x, struct entry 
     round_init(&r, x, e);
     r.steps = q->steps;
     r.first_open = q->of[q->at].steps_at;
-    for (unsigned i = q->at; i < q->len && resent < RESENT_MOST; i++) {
+    for (unsigned i = q->at; i < q->len && resent < RESENT_MAX; i++) {
         struct forward *f = &q->of[i];
         struct target *t;
 

@@ -81,7 +81,7 @@ bool saved_fetch(struct saved_fetcher *f, int fd, const struct saved_chunk *chun
     if (f->decompressor == NULL && (f->decompressor = decompressor_new()) == NULL)
         return false;
     decompressor_restart(f->decompressor);
-    return decompressor_run(f->decompressor, *bytes, decompressor_plain_most(), bytes);
+    return decompressor_run(f->decompressor, *bytes, decompressor_plain_max(), bytes);
 }
 
 void saved_fetcher_free(struct saved_fetcher *f)

@@ -38,8 +38,8 @@ static uint64_t tally_sum(enum tally tally)
 }
 
 enum {
-    FADING_LEAST = 8 << 20, /* the kernel needs about a millisecond to take back so much */
-    FADING_MOST = 65 << 20, /* the process may exceed its limit by so much for a moment */
+    FADING_MIN = 8 << 20, /* the kernel needs about a millisecond to take back so much */
+    FADING_MAX = 65 << 20, /* the process may exceed its limit by so much for a moment */
     FADING_STEP = 1 << 20,
     SPENT_UNIT = 256 * 1024,
 };
@@ -162,14 +162,14 @@ struct blob *blob_new(size_t capacity)
 
 struct blob *blob_new_with_room(size_t capacity)
 {
-    enum { TIMES = 8, MOST = 1 << 30 };
+    enum { TIMES = 8, CAPACITY_MAX = 1 << 30 };
     struct blob *empty, *grown;
 
-    if (capacity < SPENT_BUFFER_LEAST)
+    if (capacity < SPENT_BUFFER_MIN)
         return blob_new(capacity);
     if ((empty = blob_new(0)) == NULL)
         return NULL;
-    if ((grown = blob_grow(empty, capacity, capacity < MOST / TIMES ? TIMES * capacity : MOST)) == NULL)
+    if ((grown = blob_grow(empty, capacity, capacity < CAPACITY_MAX / TIMES ? TIMES * capacity : CAPACITY_MAX)) == NULL)
         blob_unpin(&empty);
     return grown;
 }
@@ -211,7 +211,7 @@ void blob_unpin(struct blob **blob)
     if (atomic_fetch_sub_explicit(&b->pins, 1, memory_order_acq_rel) != 1)
         return;
     account_gone(b);
-    if (b->capacity >= FADING_LEAST && b->capacity <= FADING_MOST)
+    if (b->capacity >= FADING_MIN && b->capacity <= FADING_MAX)
         let_fade(b);
     else
         free(b);
@@ -271,7 +271,7 @@ struct blob *blob_shorten(struct blob *blob, size_t capacity)
 
     CHECK(atomic_load_explicit(&blob->pins, memory_order_relaxed) == 1 && capacity <= blob->capacity);
     blob_set_moving(blob, false);
-    if (capacity >= SPENT_BUFFER_LEAST) /* it keeps its addresses, so that it need not move to grow again */
+    if (capacity >= SPENT_BUFFER_MIN) /* it keeps its addresses, so that it need not move to grow again */
         cut_pages(blob, capacity);
     else if ((shorter = realloc(blob, sizeof *blob + capacity)) == NULL)
         shorter = blob;

@@ -34,12 +34,12 @@ enum {
     PER_MS_IF_QUIET = 100, /* on average, see begin_quick_walk() */
     PER_GROUP = 64,        /* at most */
     PER_ITEM = 32,
-    PER_KEPT_ITEM_MOST = 1024,
+    PER_KEPT_ITEM_MAX = 1024,
     BYTES_PER_VISIT = 64, /* large items are worth a longer search */
     /* Limits of the saved credit, because it is wasted if there is nothing more to find. */
-    SAVED_MOST = 1000 * PER_MS,
-    SAVED_FOR_GROUPS_MOST = 4 * GROUPS_MOST * PER_GROUP,
-    SAVED_FOR_WRITERS_MOST = 1024,
+    SAVED_MAX = 1000 * PER_MS,
+    SAVED_FOR_GROUPS_MAX = 4 * GROUPS_PER_DROP_MAX * PER_GROUP,
+    SAVED_FOR_WRITERS_MAX = 1024,
 };
 enum { QUIET_MS = 2000 }; /* after so long without a drop, no more are expected soon */
 
@@ -60,7 +60,7 @@ static int64_t items_in_all(const struct shard *s)
  * node executes, too. */
 static int64_t worth_of_drop(const struct shard *s, const struct group_drop *drop)
 {
-    int64_t worth = 4 * items_in_all(s) / groups_most(s->groups) + 1;
+    int64_t worth = 4 * items_in_all(s) / groups_limit(s->groups) + 1;
 
     return drop->is_hidden ? 0 : drop->len * (worth < PER_GROUP ? worth : PER_GROUP);
 }
@@ -74,8 +74,8 @@ static void begin_hiding(struct shard *s, const struct group_drop *drop, uint64_
     s->last_drop = number;
     if (quiet_ms > s->drop_walk.next_quick_ms)
         s->drop_walk.next_quick_ms = quiet_ms;
-    earn(&s->drop_walk.credit, worth_of_drop(s, drop), SAVED_FOR_GROUPS_MOST);
-    earn(&s->drop_walk.writers_credit, PER_GROUP, SAVED_FOR_WRITERS_MOST);
+    earn(&s->drop_walk.credit, worth_of_drop(s, drop), SAVED_FOR_GROUPS_MAX);
+    earn(&s->drop_walk.writers_credit, PER_GROUP, SAVED_FOR_WRITERS_MAX);
     if (!(atomic_load_explicit(&s->hides, memory_order_relaxed) & bit)) /* all readers need this cache line */
         atomic_fetch_or_explicit(&s->hides, bit, memory_order_relaxed);
 }
@@ -237,7 +237,7 @@ static int64_t worth_of(const struct shard *s, const struct found *f)
 {
     uint64_t worth = shard_is_kept(s, f->ref) ? PER_ITEM * s->index.items / s->keep.items : PER_ITEM;
 
-    return (int64_t)((worth < PER_KEPT_ITEM_MOST ? worth : PER_KEPT_ITEM_MOST) +
+    return (int64_t)((worth < PER_KEPT_ITEM_MAX ? worth : PER_KEPT_ITEM_MAX) +
                      shard_weight_of(f) / BYTES_PER_VISIT);
 }
 
@@ -245,8 +245,8 @@ static void drop_and_earn(struct shard *s, const struct found *f)
 {
     int64_t shards = s->store->shards_len, worth = worth_of(s, f) * shards;
 
-    earn(&s->drop_walk.credit, worth, SAVED_MOST * shards);
-    earn(&s->drop_walk.writers_credit, worth, SAVED_FOR_WRITERS_MOST * shards);
+    earn(&s->drop_walk.credit, worth, SAVED_MAX * shards);
+    earn(&s->drop_walk.writers_credit, worth, SAVED_FOR_WRITERS_MAX * shards);
     visits.paid += (uint64_t)(worth / shards);
     drop(s, f);
 }
@@ -379,7 +379,7 @@ bool dropped_search(struct shard *s)
     VISITS_ARE_FREE(); /* the write would be refused otherwise */
 
     for (unsigned i = 0; i < 2 && is_walking(s, true); i++) {
-        if (walk(s, DROPPED_SEARCH_MOST / 2, true))
+        if (walk(s, DROPPED_SEARCH_MAX / 2, true))
             return true;
     }
     if (s->drop_walk.under_way)

@@ -41,7 +41,7 @@ bool dropped_step(struct shard *s, uint32_t items);
  * item was removed. */
 bool dropped_make_room(struct shard *s);
 /* The same with a longer search, for a shard that can evict nothing. If it fails, the walk hurries. */
-enum { DROPPED_SEARCH_MOST = 64 * 1024 }; /* items; a few ms */
+enum { DROPPED_SEARCH_MAX = 64 * 1024 }; /* items; a few ms */
 bool dropped_search(struct shard *s);
 /* Removes an item that the policy has chosen, if it was dropped. Otherwise returns false. */
 bool dropped_evict(struct shard *s, const struct found *f);

@@ -24,8 +24,8 @@ static void compose(uint8_t *to, struct slice old, size_t offset, struct slice b
  * spare room must be free. */
 static size_t room_to_grow(const struct shard *s, size_t old, size_t size)
 {
-    enum { MOST = 1 << 20 };
-    size_t room = size / 8 < MOST ? size / 8 : MOST;
+    enum { HEADROOM_MAX = 1 << 20 };
+    size_t room = size / 8 < HEADROOM_MAX ? size / 8 : HEADROOM_MAX;
 
     if (old == 0 || size <= old)
         return 0;
@@ -300,7 +300,7 @@ static enum store_status resize(struct store_edit *e, size_t size, size_t room)
 
     CHECK(e->found && state_is_collection(e->state));
     if (size > before && (size + e->key.len > store_collection_max(e->store) + e->beyond ||
-                          size > STORE_COLLECTION_MOST + STORE_COLLECTION_BEYOND))
+                          size > STORE_COLLECTION_MAX + STORE_COLLECTION_BEYOND))
         return STORE_TOO_BIG;
     f = find_for(e);
     uint64_t kept_bytes = size > before && shard_is_kept(s, f.ref) ? size - before : 0;

@@ -33,7 +33,7 @@ void item_plan(struct item_plan *plan, int64_t base)
 }
 
 void item_plan_tags(struct item_plan *plan, const uint64_t *tags, unsigned len,
-                    uint64_t room[STORE_TAGS_MOST])
+                    uint64_t room[STORE_TAGS_MAX])
 {
     const uint32_t one = ITEM_META_TAGS & -ITEM_META_TAGS;
     uint32_t meta = 0;

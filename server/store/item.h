@@ -82,7 +82,7 @@ struct item_blob {
 
 static inline unsigned item_tags_room(uint32_t meta)
 {
-    static const uint8_t room[16] = {0, 1, 2, 3, 4, 5, 6, 8, 10, 12, 16, 20, 24, 32, 48, STORE_TAGS_MOST};
+    static const uint8_t room[16] = {0, 1, 2, 3, 4, 5, 6, 8, 10, 12, 16, 20, 24, 32, 48, STORE_TAGS_MAX};
 
     return room[(meta & ITEM_META_TAGS) / (ITEM_META_TAGS & -ITEM_META_TAGS)];
 }
@@ -286,7 +286,7 @@ struct item_plan {
 void item_plan(struct item_plan *plan, int64_t base);
 /* Adds these tags to the plan. `room` contains them and must stay valid until the item is written. */
 void item_plan_tags(struct item_plan *plan, const uint64_t *tags, unsigned len,
-                    uint64_t room[STORE_TAGS_MOST]);
+                    uint64_t room[STORE_TAGS_MAX]);
 /* Writes the item to `to`, where plan->size bytes must be free. Lock-free readers may read the same
  * memory meanwhile. */
 void item_write(uint8_t *to, const struct item_plan *plan, int64_t base);

@@ -53,7 +53,7 @@ static inline const uint8_t *prefetch_in(const struct shard *s, const struct buc
 static void __attribute__((noinline))
 prefetch_values(struct prefetch_queue *q, const uint8_t *const *items, unsigned count)
 {
-    enum { AHEAD = 2, BYTES_MOST = 2048 }; /* the CPU prefetches longer values by itself */
+    enum { AHEAD = 2, BYTES_MAX = 2048 }; /* the CPU prefetches longer values by itself */
 
     while (q->next < q->len) /* a batch in a cluster comes in several parts */
         prefetch_queue_step(q);
@@ -61,7 +61,7 @@ prefetch_values(struct prefetch_queue *q, const uint8_t *const *items, unsigned 
         uint32_t len = word0_value_len(racy_load32(items[i])) + LINE;
 
         q->values[i] =
-            (struct prefetch_range){items[i] + HEAD_BYTES, items[i] + (len < BYTES_MOST ? len : BYTES_MOST)};
+            (struct prefetch_range){items[i] + HEAD_BYTES, items[i] + (len < BYTES_MAX ? len : BYTES_MAX)};
     }
     q->next = 0;
     q->len = count;
@@ -87,11 +87,11 @@ void store_prefetch_items(struct store_local *local, const struct key *first, si
         const struct shard *shard;
         const struct bucket *bucket;
         uint64_t hash;
-    } later[STORE_PREFETCH_MOST];
-    const uint8_t *items[STORE_PREFETCH_MOST];
+    } later[STORE_PREFETCH_MAX];
+    const uint8_t *items[STORE_PREFETCH_MAX];
     unsigned left = 0, found = 0;
 
-    CHECK(count <= STORE_PREFETCH_MOST);
+    CHECK(count <= STORE_PREFETCH_MAX);
     for (; count > 0; count--, first = (const struct key *)(const void *)((const uint8_t *)first + stride)) {
         const struct shard *s = shard_of(store, first->hash);
         const struct bucket *b =
@@ -215,10 +215,10 @@ static void sample_hit(struct store_local *local, const struct key *key, const s
 static void sample_miss(struct store_local *local, struct shard *s, const struct key *key, instant now,
                         enum removal_cause cause)
 {
-    enum { OPEN_MISSES_MOST = 4096 }; /* many misses are never followed by a value */
+    enum { OPEN_MISSES_MAX = 4096 }; /* many misses are never followed by a value */
     unsigned wants = atomic_load_explicit(&s->wants, memory_order_relaxed);
 
-    local->open_misses += local->open_misses < OPEN_MISSES_MOST;
+    local->open_misses += local->open_misses < OPEN_MISSES_MAX;
     if (__builtin_expect(removals_sample(key->hash), 0))
         removals_missed(local, key, now, cause);
     if (__builtin_expect(--local->misses_to_probe < 0, 0))

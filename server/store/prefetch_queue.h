@@ -12,7 +12,7 @@ struct prefetch_queue {
     unsigned next, len;
     struct prefetch_range {
         const uint8_t *from, *to;
-    } values[STORE_PREFETCH_MOST];
+    } values[STORE_PREFETCH_MAX];
 };
 
 /* Call it for each lookup of a key. */

@@ -137,7 +137,7 @@ static void group_well(struct work *w)
 }
 
 unsigned prefix_sizes(struct store *store, uint64_t (*bytes_of)(const struct scan_item *item),
-                      uint64_t random, instant now, struct prefix_size out[PREFIX_SIZES_MOST], double *all)
+                      uint64_t random, instant now, struct prefix_size out[PREFIX_SIZES_MAX], double *all)
 {
     struct work *w = malloc(sizeof *w);
     struct store_stats stats;
@@ -152,7 +152,7 @@ unsigned prefix_sizes(struct store *store, uint64_t (*bytes_of)(const struct sca
     take_sample(store, random, now, stats.items <= SAMPLE, w);
     group_well(w);
     qsort(w->groups, w->groups_len, sizeof w->groups[0], by_bytes);
-    n = w->groups_len < PREFIX_SIZES_MOST ? w->groups_len : PREFIX_SIZES_MOST;
+    n = w->groups_len < PREFIX_SIZES_MAX ? w->groups_len : PREFIX_SIZES_MAX;
     scale = w->items > 0 ? (double)stats.items / w->items : 0;
     *all = 0;
     for (unsigned i = 0; i < w->len; i++)

@@ -10,7 +10,7 @@
 
 #include "server/store/store.h"
 
-enum { PREFIX_SIZES_MOST = 20, PREFIX_SIZES_NAME = 64 };
+enum { PREFIX_SIZES_MAX = 20, PREFIX_SIZES_NAME = 64 };
 
 struct prefix_size {
     char name[PREFIX_SIZES_NAME]; /* may be cut. Empty: the keys without a ':' */
@@ -23,6 +23,6 @@ struct prefix_size {
  * `bytes_of` says how many bytes of an item count. If it returns 0, the item does not count. `all` gets the
  * bytes of all prefixes. `random` chooses the sample. Returns 0 if there is not enough memory. */
 unsigned prefix_sizes(struct store *store, uint64_t (*bytes_of)(const struct scan_item *item),
-                      uint64_t random, instant now, struct prefix_size out[PREFIX_SIZES_MOST], double *all);
+                      uint64_t random, instant now, struct prefix_size out[PREFIX_SIZES_MAX], double *all);
 
 #endif

@@ -12,7 +12,7 @@ enum {
     TICK = 10 /* times count in units of 1024 ms */,
     RING_ALL = 1 << 17,
     SAMPLE_ALL = 1 << 16,
-    LEAST = 1 << 8,
+    ENTRIES_MIN = 1 << 8,
     /* This is no cause, but the note that a key was missed after it had vanished; see cause_of_miss(). */
     MISSED = REMOVAL_CAUSES,
     /* This is no cause either, but the time to live of an item. */
@@ -31,7 +31,7 @@ static uint32_t part_of(uint64_t hash)
 
 static uint32_t at_least(uint32_t n)
 {
-    return n > LEAST ? n : LEAST;
+    return n > ENTRIES_MIN ? n : ENTRIES_MIN;
 }
 
 bool removals_init(struct shard *s, uint32_t shards, _Atomic uint64_t *drops)
@@ -457,7 +457,7 @@ static void note_miss(struct store *store, const struct key *key, const struct r
     memcpy(to->name, key->data, to->len);
 }
 
-enum { HOT_LEAD = 3, HOT_LEAD_MOST = 16 };
+enum { HOT_LEAD = 3, HOT_LEAD_MAX = 16 };
 
 static bool is_hot(const struct removals_hot *hot, const struct key *key)
 {
@@ -493,7 +493,7 @@ void removals_probe(struct store_local *local, const struct key *key, instant no
         hot->lead--;
         return;
     }
-    hot->lead += hot->lead < HOT_LEAD_MOST;
+    hot->lead += hot->lead < HOT_LEAD_MAX;
     if (hot->lead >= HOT_LEAD && hot->why.when != tick)
         look_up_hot(local->store, key, tick, &hot->why);
     if (was_hot) {

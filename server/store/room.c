@@ -10,7 +10,7 @@
 #include "server/store/eviction/overdraft.h"
 #include "server/store/store_inside.h"
 
-enum { LEEWAY_MOST = 6 }; /* segments, see leeway() */
+enum { LEEWAY_MAX = 6 }; /* segments, see leeway() */
 
 /* ---- the account ---- */
 
@@ -39,8 +39,8 @@ static uint64_t room_beside(const struct shard *s, uint64_t fixed)
     uint64_t room = s->loans.share > fixed ? s->loans.share - fixed : 0;
     uint64_t most = (uint64_t)s->log.segments_max * s->log.segment_bytes / s->log.pool->shards;
 
-    if (room < shard_room_least(s))
-        return shard_room_least(s);
+    if (room < shard_room_min(s))
+        return shard_room_min(s);
     return room < most ? room : most;
 }
 
@@ -110,7 +110,7 @@ static void tell_pool(struct shard *s, uint64_t allowed)
  * now. */
 static uint64_t leeway(const struct shard *s, uint64_t allowed, int64_t pool_room)
 {
-    int64_t most = s->log.pool->shards > 1 ? LEEWAY_MOST * (int64_t)s->log.segment_bytes : 0;
+    int64_t most = s->log.pool->shards > 1 ? LEEWAY_MAX * (int64_t)s->log.segment_bytes : 0;
     int64_t more = (int64_t)segment_bytes_held(&s->log) - (int64_t)allowed + pool_room;
 
     return (uint64_t)(more < 0 ? 0 : more < most ? more : most);
@@ -128,7 +128,7 @@ static void set_log_limits(struct shard *s, uint64_t allowed, uint64_t more)
     /* Other shards can fill the pool at any moment. A writer should not have to wait for a compaction then.
      */
     if (s->log.pool->shards > 1)
-        limit = (uint32_t)(allowed / s->log.segment_bytes) + LEEWAY_MOST + 3;
+        limit = (uint32_t)(allowed / s->log.segment_bytes) + LEEWAY_MAX + 3;
     /* A lowered limit is reached step by step. Until then, the log may reuse freed segments, but it may
      * not grow. */
     s->log.limit = limit > s->log.in_use ? limit : s->log.in_use + 1;
@@ -151,8 +151,8 @@ void shard_refresh_budget(struct shard *s)
     lending_refresh(s);
     room = room_beside(s, fixed);
     s->capacity = room - reserve_of(s, room, s->type) + s->loans.borrowed;
-    if (s->capacity > lending_capacity_most(s))
-        s->capacity = lending_capacity_most(s);
+    if (s->capacity > lending_capacity_max(s))
+        s->capacity = lending_capacity_max(s);
     room += s->loans.borrowed;
     set_policy_capacity(s);
     overdraft_refresh(s);

@@ -297,7 +297,7 @@ void shard_destroy(struct shard *s);
  * of the store has changed. This function itself evicts nothing. */
 void shard_refresh_budget(struct shard *s);
 /* Returns the room for the log that a shard has even if its share is smaller. Needs no lock. */
-static inline uint64_t shard_room_least(const struct shard *s)
+static inline uint64_t shard_room_min(const struct shard *s)
 {
     return (uint64_t)s->log.segment_bytes * (s->log.pool->shards > 1 ? 4 : 8);
 }

@@ -86,7 +86,7 @@ static bool make_shards(struct store *store, const struct store_config *c, uint6
         memory == UINT64_MAX ? memory : (memory + memory / 4) / pools + (uint64_t)each * LOG_SPARE;
     bool ok = true;
 
-    store->memory_most = memory < pools * POOL_BUDGET_MAX ? memory : pools * POOL_BUDGET_MAX;
+    store->memory_addressable = memory < pools * POOL_BUDGET_MAX ? memory : pools * POOL_BUDGET_MAX;
     while (ok && store->pools_len < pools)
         ok = segment_pool_init(&store->pools[store->pools_len++], choose_segment(c, shards), arena, each);
     for (; ok && store->shards_len < shards; store->shards_len++) {
@@ -344,8 +344,8 @@ uint64_t store_scan(struct store *store, unsigned db, uint64_t cursor, size_t co
                     void (*visit)(void *arg, const struct scan_item *item), void *arg)
 {
     /* If the scan finds few items, it also stops after so many buckets. An empty one takes a few ns. */
-    enum { BUCKETS_PER_ITEM = 10, BUCKETS_LEAST = 4096 };
-    size_t buckets = BUCKETS_PER_ITEM * count > BUCKETS_LEAST ? BUCKETS_PER_ITEM * count : BUCKETS_LEAST;
+    enum { BUCKETS_PER_ITEM = 10, BUCKETS_MIN = 4096 };
+    size_t buckets = BUCKETS_PER_ITEM * count > BUCKETS_MIN ? BUCKETS_PER_ITEM * count : BUCKETS_MIN;
     struct scan scan = {.db = db, .now = now, .visit = visit, .arg = arg};
     unsigned bits = cursor_position_bits(store);
     uint64_t number = cursor >> bits;

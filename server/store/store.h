@@ -38,7 +38,7 @@ enum {
     STORE_KEY_MAX = 32767,
     STORE_SHARDS_MAX = 1024,
     STORE_DATABASES_MAX = 256,
-    STORE_TAGS_MOST = 64,               /* tags of one item */
+    STORE_TAGS_MAX = 64,               /* tags of one item */
     STORE_WRITES_TOGETHER = 128 * 1024, /* see store_edit_write() */
     /* bytes of a collection that is stored in the log. A longer collection is a blob */
     STORE_COLLECTION_PACKED_MAX = 2048,
@@ -122,12 +122,12 @@ enum evict_scope { EVICT_NOTHING, EVICT_ALLKEYS, EVICT_VOLATILE };
 
 /* The formats of collections end at 1 GiB, and so do the frames between nodes. A collection must fit into
  * one frame with its key, even while it exceeds its limit by STORE_COLLECTION_BEYOND. */
-enum { STORE_COLLECTION_MOST = 1000 << 20, STORE_COLLECTION_BEYOND = 23 << 20 };
+enum { STORE_COLLECTION_MAX = 1000 << 20, STORE_COLLECTION_BEYOND = 23 << 20 };
 
 struct store_config {
     uint64_t memory_max; /* bytes that the store may use in total */
     uint64_t item_max;   /* bytes of key + value. The store refuses larger items */
-    /* collections may grow to this size, too, if it is larger. At most STORE_COLLECTION_MOST */
+    /* collections may grow to this size, too, if it is larger. At most STORE_COLLECTION_MAX */
     uint64_t collection_max;
     unsigned shards;        /* a power of two. 0: the store chooses it from memory_max and workers */
     unsigned workers;       /* number of store_locals that will exist */
@@ -165,7 +165,7 @@ static inline struct key store_key(const struct store *store, struct slice name)
 
 /* For a batch of requests, first hash all keys, then call store_prefetch_bucket() for all of them, then
  * store_prefetch_items(), and then peek or edit. So their cache misses overlap. */
-enum { STORE_PREFETCH_MOST = 32 };
+enum { STORE_PREFETCH_MAX = 32 };
 void store_prefetch_bucket(const struct store *store, uint64_t hash);
 /* `stride` is the distance between two keys in bytes. Keys without data are left out. */
 void store_prefetch_items(struct store_local *local, const struct key *first, size_t stride, unsigned count);
@@ -233,7 +233,7 @@ enum store_status {
  * the same tag. */
 struct store_tags {
     unsigned len;
-    uint64_t tags[STORE_TAGS_MOST];
+    uint64_t tags[STORE_TAGS_MAX];
 };
 
 /* What to store. The value is `head` followed by `tail`. Either may be empty, and either may point into

@@ -65,7 +65,7 @@ struct store {
     void *block; /* the memory that contains this struct */
     struct segment_pool *pools;
     uint32_t pools_len;
-    uint64_t memory_most; /* the highest memory_max that the pools can address */
+    uint64_t memory_addressable; /* the highest memory_max that the pools can address */
     uint32_t shard_shift; /* the top bits of a hash select the shard */
     uint64_t seed;
     unsigned workers;
@@ -114,7 +114,7 @@ struct store {
     _Atomic uint8_t marks[STORE_DATABASES_MAX][UINT8_MAX + 1];
 };
 
-enum { THAWS_MOST = 64 };
+enum { THAWS_MAX = 64 };
 
 /* What a worker needs for repack.h. */
 struct repacking {
@@ -130,7 +130,7 @@ struct repacking {
     struct {
         uint64_t hash;
         item_ref ref;
-    } chosen[THAWS_MOST];
+    } chosen[THAWS_MAX];
 };
 
 struct store_local {
@@ -153,7 +153,7 @@ struct store_local {
     struct touch_ring *rings;       /* one for each shard */
     const struct shard *crowded;    /* where this worker last had to wait for the lock */
     uint64_t crowded_at;            /* and when, in ticks */
-    uint64_t tags[STORE_TAGS_MOST]; /* tags of the item that is being written */
+    uint64_t tags[STORE_TAGS_MAX]; /* tags of the item that is being written */
     struct sample_ring samples;
     struct packer *packer;   /* exists if a value may be packed */
     struct popular *popular; /* NULL: the worker has not unpacked many values yet */

@@ -8,7 +8,7 @@
 enum { WEIGHED_PER_REMOVAL = 8 * SEARCH_STEPS };
 
 _Thread_local struct visits visits;
-static _Atomic int64_t debt; /* how far the account is below VISITS_SAVED_MOST */
+static _Atomic int64_t debt; /* how far the account is below VISITS_SAVED_MAX */
 
 bool visits_charge(uint64_t words)
 {
@@ -23,7 +23,7 @@ bool visits_charge(uint64_t words)
         now = before + change > 0 ? before + change : 0;
     while (now != before && !atomic_compare_exchange_weak_explicit(&debt, &before, now, memory_order_relaxed,
                                                                    memory_order_relaxed));
-    return now <= VISITS_SAVED_MOST;
+    return now <= VISITS_SAVED_MAX;
 }
 
 void visits_forgive(void)

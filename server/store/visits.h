@@ -3,7 +3,7 @@
  *
  * Such a request is quick in a test, because the store is small. But it already visits far more items than it
  * names. So each word of a request and each removed item pays for some visits. All threads share one account,
- * which starts with VISITS_SAVED_MOST and must never be overdrawn. This finds one long walk as well as a
+ * which starts with VISITS_SAVED_MAX and must never be overdrawn. This finds one long walk as well as a
  * short one in each request. Background work is not charged. */
 #ifndef CORRAL_VISITS_H
 #define CORRAL_VISITS_H
@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { VISITS_PER_WORD = 16, VISITS_PER_REMOVAL = 64, VISITS_SAVED_MOST = 64 * 1024 };
+enum { VISITS_PER_WORD = 16, VISITS_PER_REMOVAL = 64, VISITS_SAVED_MAX = 64 * 1024 };
 
 struct visits {
     uint64_t walked;  /* items that scans and sweeps have looked at */

@@ -355,7 +355,7 @@ static bool cut(struct backing *b)
                         clock_steady().ms + REST_PAUSES * (took_ms >= pause_ms ? pause_ms : FIRST_PAUSE_MS)))
             return false;
         if (took_ms >= pause_ms)
-            pause_ms = 2 * pause_ms < BACKUP_PAUSE_MOST_MS ? 2 * pause_ms : BACKUP_PAUSE_MOST_MS;
+            pause_ms = 2 * pause_ms < BACKUP_PAUSE_MAX_MS ? 2 * pause_ms : BACKUP_PAUSE_MAX_MS;
     }
 }
 

@@ -518,10 +518,10 @@ static redisReply *wait_for_others(struct node *node)
 {
     for (double began = seconds();; usleep(LOOK_US)) {
         redisReply *info = ask(node, 2, (const char *[]){"INFO", "cluster"});
-        double most_s = figure(info, "cluster_members_alive") == 1 ? ALL_MISSING_S : SOME_MISSING_S;
+        double max_s = figure(info, "cluster_members_alive") == 1 ? ALL_MISSING_S : SOME_MISSING_S;
 
         if (figure(info, "cluster_members_suspect") + figure(info, "cluster_members_dead") == 0 ||
-            seconds() - began >= most_s)
+            seconds() - began >= max_s)
             return info;
         freeReplyObject(info);
     }

@@ -236,12 +236,12 @@ static void decode(const char *from, char to[MEMCACHED_KEY_MAX + 1])
 /* Chooses keys from a list of all of them. Each has the same chance (reservoir sampling). */
 static unsigned choose_keys(FILE *server, char names[KEYS][MEMCACHED_KEY_MAX + 1])
 {
-    enum { MOST = 2000000 }; /* the list of a large server would take too long */
+    enum { LISTED_KEYS_MAX = 2000000 }; /* the list of a large server would take too long */
     char line[2048], name[MEMCACHED_KEY_MAX * 3 + 1];
     unsigned seen = 0;
 
     ask_for(server, "lru_crawler metadump ", "all");
-    while (fgets(line, sizeof line, server) != NULL && strncmp(line, "END", 3) != 0 && seen < MOST) {
+    while (fgets(line, sizeof line, server) != NULL && strncmp(line, "END", 3) != 0 && seen < LISTED_KEYS_MAX) {
         if (sscanf(line, "key=%750s", name) != 1)
             return 0; /* an error */
         unsigned place = seen < KEYS ? seen : (unsigned)random() % (seen + 1);

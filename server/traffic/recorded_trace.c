@@ -13,7 +13,7 @@ const char *const traffic_op_names[TRAFFIC_OPS] = {
 static const struct {
     const char *name;
     size_t offset;
-    double most; /* 0 for a name */
+    double max; /* 0 for a name */
 } known_facts[] = {
     {FACT(server), 0},
     {FACT(policy), 0},
@@ -62,10 +62,10 @@ void recording_write_facts(FILE *f, const struct recording_facts *facts)
         double number;
 
         memcpy(&number, at, sizeof number);
-        if (known_facts[i].most == 0 && at[0] != '\0')
+        if (known_facts[i].max == 0 && at[0] != '\0')
             fprintf(f, "# %s=%.*s\n", known_facts[i].name, (int)strspn(at, name_letters), at);
-        else if (known_facts[i].most > 0 && number > 0)
-            fprintf(f, known_facts[i].most > 1 ? "# %s=%.0f\n" : "# %s=%.4g\n", known_facts[i].name, number);
+        else if (known_facts[i].max > 0 && number > 0)
+            fprintf(f, known_facts[i].max > 1 ? "# %s=%.0f\n" : "# %s=%.4g\n", known_facts[i].name, number);
     }
 }
 
@@ -125,9 +125,9 @@ bool recording_read_fact(struct recording_facts *facts, struct slice line)
 
         if (strcmp(name, known_facts[i].name) != 0)
             continue;
-        if (known_facts[i].most == 0)
+        if (known_facts[i].max == 0)
             snprintf(at, RECORDING_NAME_MAX, "%.*s", (int)strspn(value, name_letters), value);
-        else if (number >= (known_facts[i].most > 1 ? 0 : 1e-6) && number <= known_facts[i].most)
+        else if (number >= (known_facts[i].max > 1 ? 0 : 1e-6) && number <= known_facts[i].max)
             memcpy(at, &number, sizeof number);
         else
             return false;

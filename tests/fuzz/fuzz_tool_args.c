@@ -17,7 +17,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *in, size_t len)
     verdict = args_read(&a, argc, argv);
     HOLDS((verdict == ARGS_WRONG) == (a.error[0] != '\0') && strchr(a.error, '\n') == NULL);
     HOLDS(a.count + a.given_len + a.node_argc <= argc);
-    HOLDS(verdict != ARGS_RUN || (a.count >= a.command->least && a.count <= a.command->most));
+    HOLDS(verdict != ARGS_RUN || (a.count >= a.command->min_words && a.count <= a.command->max_words));
     for (int i = 0; verdict == ARGS_RUN && i < a.given_len; i++) {
         const struct tool_option *o = &tool_options[a.given[i].id];
 

@@ -538,9 +538,9 @@ bool fleet_agrees(const struct fleet *f)
     return true;
 }
 
-int64_t fleet_until_agreed(struct fleet *f, int64_t step_us, int64_t most_us)
+int64_t fleet_until_agreed(struct fleet *f, int64_t step_us, int64_t max_us)
 {
-    for (int64_t us = 0; us <= most_us; us += step_us) {
+    for (int64_t us = 0; us <= max_us; us += step_us) {
         if (fleet_agrees(f))
             return us;
         fleet_run(f, step_us);

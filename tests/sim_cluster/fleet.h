@@ -108,8 +108,8 @@ void fleet_start_acquainted(struct fleet *);
 /* Returns true if all running nodes know exactly each other and have the same table and view, and if each
  * granule is served by its owner, which has pulled all items. */
 bool fleet_agrees(const struct fleet *);
-/* Runs in steps until all nodes agree. Returns how long this took, or -1 if it took more than `most_us`. */
-int64_t fleet_until_agreed(struct fleet *, int64_t step_us, int64_t most_us);
+/* Runs in steps until all nodes agree. Returns how long this took, or -1 if it took more than `max_us`. */
+int64_t fleet_until_agreed(struct fleet *, int64_t step_us, int64_t max_us);
 void fleet_check(const struct fleet *);
 
 #endif

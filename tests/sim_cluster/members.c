@@ -140,9 +140,9 @@ bool members_agrees(const struct members *c)
 }
 
 int64_t members_until(struct members *c, bool (*so)(const struct members *, unsigned), unsigned about,
-                      int64_t step_us, int64_t most_us)
+                      int64_t step_us, int64_t max_us)
 {
-    for (int64_t us = 0; us <= most_us; us += step_us) {
+    for (int64_t us = 0; us <= max_us; us += step_us) {
         if (so(c, about))
             return us;
         members_run(c, step_us);

@@ -35,9 +35,9 @@ int members_belief(const struct members *, unsigned a, unsigned b);
 unsigned members_believers(const struct members *, unsigned b, int state);
 /* Returns true if each running node knows that all running nodes are alive, and no others. */
 bool members_agrees(const struct members *);
-/* Runs in steps until `so` returns true. Returns how long this took, or -1 if it took more than `most_us`. */
+/* Runs in steps until `so` returns true. Returns how long this took, or -1 if it took more than `max_us`. */
 int64_t members_until(struct members *, bool (*so)(const struct members *, unsigned), unsigned about,
-                      int64_t step_us, int64_t most_us);
+                      int64_t step_us, int64_t max_us);
 /* True if all running nodes know that this node is dead. */
 bool members_knows_dead(const struct members *, unsigned node);
 bool members_knows_alive(const struct members *, unsigned node);

@@ -4,11 +4,11 @@
 
 enum { NODES = 16 };
 
-/* The event loop of each node freezes again and again, for at least 10 ms. If stall_most_us is 0, it never
+/* The event loop of each node freezes again and again, for at least 10 ms. If stall_max_us is 0, it never
  * does. */
 struct busy {
     struct fleet *fleet;
-    int64_t stall_most_us, run_most_us;
+    int64_t stall_max_us, run_max_us;
     int64_t next_us[NODES];
 };
 
@@ -42,12 +42,12 @@ static void run(struct busy *b, int64_t us)
     struct fleet *f = b->fleet;
 
     for (; us > 0; us -= 10 * FLEET_MS) {
-        for (unsigned i = 0; i < NODES && b->stall_most_us > 0; i++) {
-            int64_t now = world_now_us(f->world), stall = 10 * FLEET_MS + up_to(f, b->stall_most_us);
+        for (unsigned i = 0; i < NODES && b->stall_max_us > 0; i++) {
+            int64_t now = world_now_us(f->world), stall = 10 * FLEET_MS + up_to(f, b->stall_max_us);
             if (now < b->next_us[i])
                 continue;
             world_stall(f->world, i, stall);
-            b->next_us[i] = now + stall + up_to(f, b->run_most_us);
+            b->next_us[i] = now + stall + up_to(f, b->run_max_us);
         }
         fleet_run(f, 10 * FLEET_MS);
     }
@@ -78,10 +78,10 @@ static bool all_know_all(const struct fleet *f)
     return true;
 }
 
-static bool crashes(uint64_t seed, unsigned voters, unsigned times, int64_t stall_most_us)
+static bool crashes(uint64_t seed, unsigned voters, unsigned times, int64_t stall_max_us)
 {
     struct fleet *f = fleet_with(voters, 0.01, seed);
-    struct busy b = {.fleet = f, .stall_most_us = stall_most_us, .run_most_us = 50 * FLEET_MS};
+    struct busy b = {.fleet = f, .stall_max_us = stall_max_us, .run_max_us = 50 * FLEET_MS};
     struct sample took = {0};
 
     f->watches = false;
@@ -98,7 +98,7 @@ static bool crashes(uint64_t seed, unsigned voters, unsigned times, int64_t stal
     }
     figure("%d nodes, %u voters, loops that freeze for up to %.0f ms, 1 %% of packets lost, %u crashes: all "
            "is served again after p50 %.2f s, p99 %.2f s, worst %.2f s",
-           NODES, voters, seconds(stall_most_us) * 1000, times, sample_part(&took, 0.5),
+           NODES, voters, seconds(stall_max_us) * 1000, times, sample_part(&took, 0.5),
            sample_part(&took, 0.99), sample_part(&took, 1));
     EXPECT(sample_part(&took, 1) < 6);
     sample_free(&took);

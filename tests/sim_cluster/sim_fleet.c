@@ -197,7 +197,7 @@ static void refuse_links(struct fleet *f, unsigned victim)
 }
 
 /* Measures how long it takes after a crash until every granule is served again, and all nodes know where. */
-static bool crashes(uint64_t seed, unsigned nodes, unsigned times, bool linked, int64_t p99_most)
+static bool crashes(uint64_t seed, unsigned nodes, unsigned times, bool linked, int64_t p99_max)
 {
     struct fleet *f = usual(nodes, seed);
     unsigned granules = f->options.rules.granules, cold = 0, share = 0, warm = 0;
@@ -258,9 +258,9 @@ static bool crashes(uint64_t seed, unsigned nodes, unsigned times, bool linked, 
            sample_part(&took, 0.5), sample_part(&took, 0.99), times, (double)cold / share,
            (double)warm / share);
     if (f->options.strict)
-        p99_most += f->options.lease_us * 5 / 4;
+        p99_max += f->options.lease_us * 5 / 4;
     EXPECT(f->options.strict || cold == share);
-    EXPECT(sample_part(&took, 0.99) <= seconds(p99_most));
+    EXPECT(sample_part(&took, 0.99) <= seconds(p99_max));
     EXPECT(f->epoch_fell == 0);
     sample_free(&took);
     fleet_free(&f);

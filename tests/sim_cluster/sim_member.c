@@ -43,7 +43,7 @@ enum death {
 };
 
 /* One node after the other crashes and returns. Measures the time until all others know about the crash. */
-static bool deaths(uint64_t seed, unsigned nodes, unsigned times, enum death how, double p99_most,
+static bool deaths(uint64_t seed, unsigned nodes, unsigned times, enum death how, double p99_max,
                    const char *name)
 {
     struct members *c = usual(nodes, seed);
@@ -77,7 +77,7 @@ static bool deaths(uint64_t seed, unsigned nodes, unsigned times, enum death how
         EXPECT(c->failed[i] == 0);
     figure("%s: %u nodes, known by all after p50 %.2f s, p99 %.2f s (%u deaths)", name, nodes,
            sample_part(&took, 0.5), sample_part(&took, 0.99), times);
-    EXPECT(sample_part(&took, 0.99) <= p99_most);
+    EXPECT(sample_part(&took, 0.99) <= p99_max);
     sample_free(&took);
     members_free(&c);
     return true;
@@ -228,7 +228,7 @@ static bool one_way_cuts(uint64_t seed)
     return true;
 }
 
-static bool partition(uint64_t seed, unsigned nodes, unsigned smaller, int64_t cut_us, int64_t heal_most_us)
+static bool partition(uint64_t seed, unsigned nodes, unsigned smaller, int64_t cut_us, int64_t heal_max_us)
 {
     struct members *c = usual(nodes, seed);
     int64_t us;
@@ -243,10 +243,10 @@ static bool partition(uint64_t seed, unsigned nodes, unsigned smaller, int64_t c
     members_check(c);
     for (unsigned i = 0; i < smaller; i++)
         world_side(c->world, i, 0);
-    us = members_until(c, members_all_agree, 0, 10 * MS, 10 * heal_most_us);
+    us = members_until(c, members_all_agree, 0, 10 * MS, 10 * heal_max_us);
     figure("partition %u | %u for %.0f s: one again after %.2f s", smaller, nodes - smaller, seconds(cut_us),
            seconds(us));
-    EXPECT(us >= 0 && us <= heal_most_us);
+    EXPECT(us >= 0 && us <= heal_max_us);
     members_check(c);
     members_free(&c);
     return true;
@@ -421,7 +421,7 @@ static bool flapping_ends_in_probation(uint64_t seed)
     return true;
 }
 
-static bool bootstrap(uint64_t seed, unsigned nodes, int64_t most_us)
+static bool bootstrap(uint64_t seed, unsigned nodes, int64_t max_us)
 {
     struct members *c = usual(nodes, seed);
     double cpu = cpu_seconds();
@@ -429,10 +429,10 @@ static bool bootstrap(uint64_t seed, unsigned nodes, int64_t most_us)
 
     for (unsigned i = 0; i < nodes; i++)
         members_start(c, i);
-    us = members_until(c, members_all_agree, 0, 50 * MS, 10 * most_us);
+    us = members_until(c, members_all_agree, 0, 50 * MS, 10 * max_us);
     figure("T9 %u nodes start at once: all know all after %.2f s (%.1f s of processor)", nodes, seconds(us),
            cpu_seconds() - cpu);
-    EXPECT(us >= 0 && us <= most_us);
+    EXPECT(us >= 0 && us <= max_us);
     EXPECT(c->events[MEMBER_FAILED] == 0);
     members_check(c);
     members_free(&c);
@@ -609,7 +609,7 @@ static bool halves_with_old_addresses(uint64_t seed)
 
 /* ---- news, traffic, speed -------------------------------------------------- */
 
-static bool rumour(uint64_t seed, unsigned nodes, double loss, unsigned times, double p99_most)
+static bool rumour(uint64_t seed, unsigned nodes, double loss, unsigned times, double p99_max)
 {
     struct members *c = usual(nodes, seed);
     struct sample took = {0};
@@ -638,7 +638,7 @@ static bool rumour(uint64_t seed, unsigned nodes, double loss, unsigned times, d
     }
     figure("T8 %u nodes, %.0f %% loss: a rumour reaches all after p50 %.2f s, p99 %.2f s", nodes, loss * 100,
            sample_part(&took, 0.5), sample_part(&took, 0.99));
-    EXPECT(sample_part(&took, 0.99) <= p99_most);
+    EXPECT(sample_part(&took, 0.99) <= p99_max);
     sample_free(&took);
     members_free(&c);
     return true;

@@ -102,10 +102,10 @@ static void start_all(struct fleet *f, const int64_t *at_us)
     }
 }
 
-static void choose_times(struct fleet *f, int64_t *at_us, unsigned most_ms)
+static void choose_times(struct fleet *f, int64_t *at_us, unsigned max_ms)
 {
     for (unsigned i = 0; i < f->count; i++)
-        at_us[i] = (int64_t)pick(f, most_ms + 1) * FLEET_MS;
+        at_us[i] = (int64_t)pick(f, max_ms + 1) * FLEET_MS;
 }
 
 /* Returns how long it takes until the cluster serves everything, or -1. */

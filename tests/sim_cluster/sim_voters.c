@@ -66,9 +66,9 @@ static unsigned voters_of(const struct fleet *f)
 }
 
 /* Runs until there are so many voters. Returns how long this took, or -1. */
-static int64_t until_voters(struct fleet *f, unsigned count, int64_t most_us)
+static int64_t until_voters(struct fleet *f, unsigned count, int64_t max_us)
 {
-    for (int64_t us = 0; us <= most_us; us += 50 * FLEET_MS) {
+    for (int64_t us = 0; us <= max_us; us += 50 * FLEET_MS) {
         if (voters_of(f) == count && fleet_agrees(f))
             return us;
         fleet_run(f, 50 * FLEET_MS);

@@ -209,7 +209,7 @@ class Plan:
         """These choices have their own random numbers, so that a change of the plans does not change the scenarios."""
         choose = random.Random("server: %d" % self.seed).choice
         self.latency = choose([0, 0, 0.0004, 0.002])  # in addition to 0.1 ms
-        self.preempt_one_in, self.preempt_most = choose([(0, 0), (64, 0.0002), (64, 0.005), (1024, 0.03)])
+        self.preempt_one_in, self.preempt_max = choose([(0, 0), (64, 0.0002), (64, 0.005), (1024, 0.03)])
         self.socket_buffer = choose([16, 256, 4096]) * 1024
 
     def step(self, number, kind):

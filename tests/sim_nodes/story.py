@@ -34,7 +34,7 @@ def play(plan, folder, tell):
     """Calls `tell` in a new world. Returns the complaints, the hash of the run, and its length in simulated seconds."""
     stay_on_one_core()
     gc.disable()  # it would close sockets at times that the seed has not chosen
-    shared = world.begin(plan.seed, plan.preempt_one_in, world.ns(plan.preempt_most), plan.socket_buffer)
+    shared = world.begin(plan.seed, plan.preempt_one_in, world.ns(plan.preempt_max), plan.socket_buffer)
     for k, seconds in plan.uptimes.items():
         world.set_uptime(k, world.ns(seconds))
     nodes = Cluster(plan, folder, shared)

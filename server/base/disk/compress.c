@@ -12,7 +12,7 @@
 enum {
     LEVEL = 1,
     WINDOW_LOG = 18,      /* a block refers to the last 256 KB */
-    WINDOW_LOG_MOST = 23, /* for reading, so that later versions may use more */
+    WINDOW_LOG_MAX = 23, /* for reading, so that later versions may use more */
     PIECE_BYTES = 128 * 1024,
     PLAIN_KEPT_BYTES = 2 << 20, /* a larger buffer is freed before the next block */
 };
@@ -120,7 +120,7 @@ struct decompressor *decompressor_new(void)
     if (d == NULL)
         return NULL;
     if ((d->stream = zstd.ZSTD_createDCtx()) == NULL ||
-        zstd.ZSTD_isError(zstd.ZSTD_DCtx_setParameter(d->stream, ZSTD_d_windowLogMax, WINDOW_LOG_MOST)))
+        zstd.ZSTD_isError(zstd.ZSTD_DCtx_setParameter(d->stream, ZSTD_d_windowLogMax, WINDOW_LOG_MAX)))
         decompressor_free(&d);
     return d;
 }
@@ -190,7 +190,7 @@ static bool run(struct decompressor *d, struct slice block, size_t most, struct 
     return true;
 }
 
-size_t decompressor_plain_most(void)
+size_t decompressor_plain_max(void)
 {
     static _Atomic size_t most;
 

@@ -42,7 +42,7 @@ void decompressor_free(struct decompressor **decompressor);
 void decompressor_restart(struct decompressor *decompressor);
 /* Returns the most plain bytes of a block in a file. The kernel would kill a process that needs more, and a
  * block can be 30,000 times as long as its compressed form. */
-size_t decompressor_plain_most(void);
+size_t decompressor_plain_max(void);
 /* `plain` is valid until the next call. A large block is destroyed, as spent_pages.h describes. Returns false
  * on failure: errno is EBADMSG if the block is damaged, and ENOMEM also if it has over `most` plain bytes. */
 bool decompressor_run(struct decompressor *decompressor, struct slice block, size_t most,

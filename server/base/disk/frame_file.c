@@ -22,9 +22,9 @@ enum { HEAD_VERSION = 8, HEAD_USE = 12, HEAD_ID = 16, HEAD_PUBLISHED = 24, HEAD_
 enum { FRAME_KIND = 7, FRAME_LEN = 8, FRAME_SYNCED = 16, FRAME_HASH = 24 };
 enum { PARTS_AT_ONCE = 64, READ_AT_ONCE = 256 * 1024 };
 enum { KIND_COMPRESSED = 128, KIND_BEGINS_STREAM = 64, KIND_MASK = 63 };
-enum { MARK_BYTES = 8, MARK_STEP_PART = 64, MARK_STEP_LEAST = 4096, MARK_STEP_MOST = 1 << 20 };
+enum { MARK_BYTES = 8, MARK_STEP_PART = 64, MARK_STEP_MIN = 4096, MARK_STEP_MAX = 1 << 20 };
 enum {
-    COMPRESSED_LEAST = 128, /* a shorter frame would save less than its head takes */
+    COMPRESSED_MIN = 128, /* a shorter frame would save less than its head takes */
     /* If so many bytes have not shrunk by an eighth, the next ones are not tried. */
     TRIAL_BYTES = 256 * 1024,
     PAUSE_BYTES = 2 << 20,
@@ -201,7 +201,7 @@ bool frame_writer_append(struct frame_writer *w, enum file_frame_kind kind, cons
     uint64_t len = len_of(parts, parts_len), before = w->size;
     bool begins = w->compressor == NULL;
 
-    if (!w->compresses || kind != FILE_FRAME_RECORDS || len < COMPRESSED_LEAST ||
+    if (!w->compresses || kind != FILE_FRAME_RECORDS || len < COMPRESSED_MIN ||
         (w->size < w->plain_until && len < PAUSE_BYTES) ||
         (begins && (w->compressor = compressor_new()) == NULL))
         return append_whole(w, kind, parts, parts_len);
@@ -283,8 +283,8 @@ bool frame_writer_mark(struct frame_writer *w, bool exactly)
     uint64_t step = w->marked / MARK_STEP_PART;
 
     step = exactly                  ? 1
-           : step < MARK_STEP_LEAST ? MARK_STEP_LEAST
-           : step > MARK_STEP_MOST  ? MARK_STEP_MOST
+           : step < MARK_STEP_MIN ? MARK_STEP_MIN
+           : step > MARK_STEP_MAX  ? MARK_STEP_MAX
                                     : step;
     return w->marked == 0 || w->synced < w->marked + step || write_mark(w, w->synced);
 }
@@ -451,9 +451,9 @@ static enum frame_file_status decompress(struct frame_reader *r, bool begins, st
         return FRAME_FILE_FAILED;
     if (begins)
         decompressor_restart(r->decompressor);
-    if (bytes->len >= SPENT_BUFFER_LEAST)
+    if (bytes->len >= SPENT_BUFFER_MIN)
         r->buffer_len = 0; /* its bytes get lost */
-    if (!decompressor_run(r->decompressor, *bytes, decompressor_plain_most(), bytes))
+    if (!decompressor_run(r->decompressor, *bytes, decompressor_plain_max(), bytes))
         return errno == ENOMEM ? FRAME_FILE_FAILED : FRAME_FILE_DAMAGED;
     r->has_compressed = true;
     return FRAME_FILE_OK;

@@ -52,7 +52,7 @@ bool decompressor_run(struct decompressor *decompressor, struct slice block, siz
     CHECK_UNREACHABLE();
 }
 
-size_t decompressor_plain_most(void)
+size_t decompressor_plain_max(void)
 {
     return 0;
 }

@@ -16,7 +16,7 @@ struct spent_pages *spent_pages_new(struct slice buffer)
 {
     struct spent_pages *pages;
 
-    if (buffer.len < SPENT_BUFFER_LEAST)
+    if (buffer.len < SPENT_BUFFER_MIN)
         return NULL;
     pages = calloc(1, sizeof *pages + (buffer.len / BLOCK_BYTES + 2) * sizeof pages->noted[0]);
     if (pages != NULL)
@@ -63,7 +63,7 @@ void spent_pages_zero(uint8_t *bytes, size_t len)
 {
     size_t before = -(uintptr_t)bytes % BLOCK_BYTES, blocks = (len - before) / BLOCK_BYTES * BLOCK_BYTES;
 
-    if (len >= SPENT_BUFFER_LEAST && madvise(bytes + before, blocks, MADV_DONTNEED) == 0) {
+    if (len >= SPENT_BUFFER_MIN && madvise(bytes + before, blocks, MADV_DONTNEED) == 0) {
         memset(bytes, 0, before);
         memset(bytes + before + blocks, 0, len - before - blocks);
     } else {

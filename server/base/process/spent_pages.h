@@ -7,11 +7,11 @@
 
 #include "protocol/bytes.h"
 
-enum { SPENT_BUFFER_LEAST = 4 << 20 };
+enum { SPENT_BUFFER_MIN = 4 << 20 };
 
 struct spent_pages;
 
-/* Returns NULL if the buffer is shorter than SPENT_BUFFER_LEAST, or if memory is short. The other functions
+/* Returns NULL if the buffer is shorter than SPENT_BUFFER_MIN, or if memory is short. The other functions
  * accept NULL, and then return no pages. */
 struct spent_pages *spent_pages_new(struct slice buffer);
 void spent_pages_free(struct spent_pages **pages);

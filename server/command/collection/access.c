@@ -424,12 +424,12 @@ static void warn_if_too_large_for_standby(struct writing *w, size_t size)
 /* Collections grow by large steps. If the next step would exceed the limit, it ends at the limit. */
 static size_t next_length(const struct writing *w, size_t size, size_t most)
 {
-    enum { LEAST = 64 };
+    enum { HEADROOM_MIN = 64 };
 
     if (size <= most || w->edit.beyond != 0)
         return size;
     most &= ~(size_t)7;
-    return most >= w->len + LEAST ? most : size;
+    return most >= w->len + HEADROOM_MIN ? most : size;
 }
 
 bool writing_lengthen(struct writing *w, size_t size)
@@ -721,7 +721,7 @@ bool reply_collection_refused(struct exec *x, enum store_status why)
     counter_add(x->counters, too_large, 1);
     if (largest(x) > x->options->max_item_size)
         return reply_error(x, "ERR the collection is full: it would be larger than %s",
-                           largest(x) == STORE_COLLECTION_MOST ? "1000 MB" : "40 % of maxmemory");
+                           largest(x) == STORE_COLLECTION_MAX ? "1000 MB" : "40 % of maxmemory");
     return reply_error(x, "ERR the collection is full: it would be larger than max-item-size allows");
 }
 

@@ -3,7 +3,7 @@
 #include "server/base/gate.h"
 #include "server/collection/hashed.h"
 
-enum { MOST = 128 /* members that are loaded together */ };
+enum { PREFETCHED_MAX = 128 /* members that are loaded together */ };
 
 struct loading {
     struct blob *pinned[BATCH];
@@ -12,7 +12,7 @@ struct loading {
     struct {
         const uint8_t *image;
         uint32_t next; /* see hashed_load() */
-    } members[MOST];
+    } members[PREFETCHED_MAX];
     unsigned count;
 };
 
@@ -45,7 +45,7 @@ static bool pin(struct exec *x, const struct key *key, struct loading *l)
 
 static void add(struct loading *l, const struct request *rq, uint32_t first, uint32_t step)
 {
-    for (uint32_t i = first; i < rq->argc && l->count < MOST; i += step) {
+    for (uint32_t i = first; i < rq->argc && l->count < PREFETCHED_MAX; i += step) {
         l->members[l->count].image = l->image;
         l->members[l->count++].next = hashed_load(l->image, rq->argv[i]);
     }
@@ -82,7 +82,7 @@ static bool add_requests(struct exec *x, struct batch *b, unsigned at, uint32_t 
         const struct entry *e = &b->entries[i];
         bool same_key = i > at && e->key.hash == e[-1].key.hash;
 
-        if (i > at && l->count + members_of(&e->request, first, step) > MOST)
+        if (i > at && l->count + members_of(&e->request, first, step) > PREFETCHED_MAX)
             break;
         if (!same_key && (!may_look_at(x, &e->key) || !pin(x, &e->key, l)))
             return false;

@@ -190,7 +190,7 @@ struct elements {
     uint32_t count;
 };
 
-static bool reply_some_elements(struct exec *x, void *rest, size_t most)
+static bool reply_some_elements(struct exec *x, void *rest, size_t max)
 {
     struct elements *e = rest;
     struct slice text;
@@ -198,7 +198,7 @@ static bool reply_some_elements(struct exec *x, void *rest, size_t most)
     while (e->count > 0 && list_walk_next(&e->walk, &text)) {
         reply_bulk(x, text);
         e->count--;
-        if (x->out->len >= most)
+        if (x->out->len >= max)
             break;
     }
     return e->count > 0;
@@ -275,8 +275,8 @@ void cmd_lrem(struct exec *x, struct request *rq)
 }
 
 struct position_words {
-    /* `count` is -1 if the client wants a single index; `most` is 0 if there is no limit */
-    int64_t rank, count, most;
+    /* `count` is -1 if the client wants a single index; `max` is 0 if there is no limit */
+    int64_t rank, count, max;
 };
 
 static bool read_number(struct exec *x, struct slice word, const char *wrong, int64_t *number)
@@ -308,7 +308,7 @@ static bool read_option(struct exec *x, struct slice option, struct slice word, 
     if (slice_is(option, "count"))
         return read_number(x, word, "ERR COUNT can't be negative", &p->count);
     if (slice_is(option, "maxlen"))
-        return read_number(x, word, "ERR MAXLEN can't be negative", &p->most);
+        return read_number(x, word, "ERR MAXLEN can't be negative", &p->max);
     return reply_syntax_error(x);
 }
 
@@ -339,7 +339,7 @@ static void reply_positions(struct exec *x, const struct reading *r, struct slic
 
     list_walk_begin(&walk, r->image, r->len, list_place_before(r->image, r->len, back ? UINT32_MAX : 0),
                     back);
-    while ((p.most == 0 || seen < p.most) && (at = list_walk_step(&walk)) != NULL) {
+    while ((p.max == 0 || seen < p.max) && (at = list_walk_step(&walk)) != NULL) {
         seen++;
         if (!element_is(at, &wanted) || skip-- > 0)
             continue;

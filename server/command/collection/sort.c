@@ -29,7 +29,7 @@ struct sort {
     uint32_t by;         /* the argument with the pattern of BY; 0: sort by the elements themselves */
     uint32_t gets;       /* number of GETs; their patterns are searched again when they are needed */
     uint32_t store;      /* the argument with the key of STORE; 0: the result is sent to the client */
-    int64_t first, most; /* the arguments of LIMIT; `most` is below 0 if there is no limit */
+    int64_t first, max; /* the arguments of LIMIT; `max` is below 0 if there is no limit */
     struct out bytes;    /* the bytes of the elements, and of the values by which they are sorted */
     struct sorted_item *items;
     uint32_t count;
@@ -81,7 +81,7 @@ static bool may_look_up(struct sort *s, const char *option, struct slice pattern
 
 static bool read_limit(struct sort *s, uint32_t i)
 {
-    if (slice_to_i64(s->rq->argv[i], &s->first) && slice_to_i64(s->rq->argv[i + 1], &s->most))
+    if (slice_to_i64(s->rq->argv[i], &s->first) && slice_to_i64(s->rq->argv[i + 1], &s->max))
         return true;
     return reply_not_integer(s->x);
 }
@@ -91,7 +91,7 @@ static bool read_sort_words(struct sort *s, bool may_store)
 {
     const struct request *rq = s->rq;
 
-    s->most = -1;
+    s->max = -1;
     for (uint32_t i = 2; i < rq->argc; i++) {
         struct slice word = rq->argv[i];
         uint32_t left = rq->argc - i - 1;
@@ -349,8 +349,8 @@ static void cut_to_limit(struct sort *s)
     uint32_t first = s->first < 0 ? 0 : s->first > s->count ? s->count : (uint32_t)s->first;
 
     s->count -= first;
-    if (s->most >= 0 && s->most < s->count)
-        s->count = (uint32_t)s->most;
+    if (s->max >= 0 && s->max < s->count)
+        s->count = (uint32_t)s->max;
     if (s->count > 0)
         memmove(s->items, s->items + first, s->count * sizeof *s->items);
 }

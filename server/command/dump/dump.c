@@ -84,7 +84,7 @@ enum { TAG_BYTES = 8 };
 
 static void reply_with_extras(struct exec *x, struct slice payload, const struct extras *extras)
 {
-    uint8_t tags[STORE_TAGS_MOST * TAG_BYTES], *end = tags;
+    uint8_t tags[STORE_TAGS_MAX * TAG_BYTES], *end = tags;
 
     for (unsigned i = 0; i < extras->tags.len; i++)
         end = number_put(end, extras->tags.tags[i], TAG_BYTES);
@@ -430,7 +430,7 @@ static bool read_extras(struct exec *x, struct slice flags, struct slice tags, s
     int64_t number;
 
     if (!slice_to_i64(flags, &number) || number < 0 || number > UINT32_MAX || tags.len % TAG_BYTES != 0 ||
-        tags.len / TAG_BYTES > STORE_TAGS_MOST)
+        tags.len / TAG_BYTES > STORE_TAGS_MAX)
         return reply_error(x, "ERR ITEM needs the flags and the tags that CORRAL DUMP has returned");
     r->has_extras = true;
     r->extras.flags = (uint32_t)number;

@@ -18,11 +18,11 @@
 
 /* How far a filter can grow without a higher error rate, if the client does not say it: GROWTH times its
  * first capacity. Each doubling costs one bit for each item. A filter that was created without QF.RESERVE
- * begins small, so it can grow to at least MOST_UNASKED items. */
-enum { GROWTH = 16, MOST_UNASKED = 1 << 20 };
+ * begins small, so it can grow to at least DEFAULT_LIMIT items. */
+enum { GROWTH = 16, DEFAULT_LIMIT = 1 << 20 };
 
 struct quotient_plan {
-    uint64_t capacity, most;
+    uint64_t capacity, max;
     double error;
 };
 
@@ -31,13 +31,13 @@ static struct quotient_plan default_plan(const struct exec *x)
     uint64_t capacity = (uint64_t)option_live(x->options, bf_initial_size);
 
     return (struct quotient_plan){.capacity = capacity,
-                                  .most = capacity * GROWTH > MOST_UNASKED ? capacity * GROWTH : MOST_UNASKED,
+                                  .max = capacity * GROWTH > DEFAULT_LIMIT ? capacity * GROWTH : DEFAULT_LIMIT,
                                   .error = filter_default_error(x)};
 }
 
 static enum filter_made make(struct exec *x, const struct quotient_plan *plan, struct blob **blob)
 {
-    struct quotient_shape shape = quotient_shape_for(plan->capacity, plan->most, plan->error);
+    struct quotient_shape shape = quotient_shape_for(plan->capacity, plan->max, plan->error);
     enum filter_made made = filter_room(x, quotient_size(&shape), blob);
 
     if (made == FILTER_MADE)
@@ -53,14 +53,14 @@ static bool read_plan(struct exec *x, const struct request *rq, struct quotient_
     if (!filter_read_error(x, rq->argv[2], "ERR bad error rate", &plan->error) ||
         !filter_read_capacity(x, rq->argv[3], "ERR bad capacity", &plan->capacity))
         return false;
-    plan->most = plan->capacity * GROWTH;
+    plan->max = plan->capacity * GROWTH;
     if (rq->argc == 4)
         return true;
     if (rq->argc != 6 || !slice_is(rq->argv[4], "most"))
         return reply_syntax_error(x);
-    if (!filter_read_capacity(x, rq->argv[5], "ERR bad capacity", &plan->most))
+    if (!filter_read_capacity(x, rq->argv[5], "ERR bad capacity", &plan->max))
         return false;
-    if (plan->most >= plan->capacity)
+    if (plan->max >= plan->capacity)
         return true;
     return reply_error(x, "ERR MOST is less than the capacity");
 }

@@ -24,7 +24,7 @@ bool labels_read(struct slice labels, struct store_tags *tags)
     struct slice label;
 
     for (tags->len = 0; next_label(&labels, &label); tags->tags[tags->len++] = group_tag(label)) {
-        if (tags->len == STORE_TAGS_MOST)
+        if (tags->len == STORE_TAGS_MAX)
             return false;
     }
     return true;

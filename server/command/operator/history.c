@@ -83,9 +83,9 @@ static uint64_t slow_us(const struct totals *now, const struct totals *before)
  * leaves out commands that take less than a millisecond. */
 static void find_slow_command(struct server *server, struct history *h)
 {
-    enum { SLOW_NS = 1000 * 1000, LEAST_PERCENT = 20 };
+    enum { SLOW_NS = 1000 * 1000, MIN_PERCENT = 20 };
     struct stats *all = slow_requests_stats(server);
-    uint64_t most = (uint64_t)HISTORY_MS * 1000000 / 100 * LEAST_PERCENT;
+    uint64_t most = (uint64_t)HISTORY_MS * 1000000 / 100 * MIN_PERCENT;
     const struct command_stats *row;
     const char *name, *slow = NULL;
 

@@ -9,7 +9,7 @@
 #include "server/command/handlers.h"
 
 enum {
-    DURATION_MOST_S = 1000000,
+    DURATION_MAX_S = 1000000,
     COUNT_DEFAULT = 10,
     NS_PER_US = 1000,
     MS_PER_S = 1000,
@@ -101,10 +101,10 @@ static bool read_option(struct exec *x, struct words *w, struct hot_wanted *want
         return reply_syntax_error(x);
     skip(w, 1);
     if (slice_is(w->at[-1], "count")) {
-        ok = read_number(x, w, 1, HOT_KEYS_SESSION_MOST, &value, "COUNT must be between 1 and 64");
+        ok = read_number(x, w, 1, HOT_KEYS_SESSION_MAX, &value, "COUNT must be between 1 and 64");
         wanted->count = ok ? (unsigned)value : 0;
     } else if (slice_is(w->at[-1], "duration")) {
-        ok = read_number(x, w, 0, DURATION_MOST_S, &value, "DURATION must be between 0 and 1000000");
+        ok = read_number(x, w, 0, DURATION_MAX_S, &value, "DURATION must be between 0 and 1000000");
         wanted->duration_ms = ok ? value * MS_PER_S : 0;
     } else if (slice_is(w->at[-1], "sample")) {
         ok = read_number(x, w, 1, INT32_MAX, &value, "SAMPLE ratio must be positive");
@@ -177,7 +177,7 @@ static void reply_slots(struct exec *x, const struct hot_wanted *wanted)
 
 static void reply_heaviest(struct exec *x, bool by_time)
 {
-    struct top_key keys[HOT_KEYS_SESSION_MOST];
+    struct top_key keys[HOT_KEYS_SESSION_MAX];
     unsigned n = hot_keys_heaviest(x, by_time, keys);
 
     reply_text(x, by_time ? "by-cpu-time-us" : "by-net-bytes");

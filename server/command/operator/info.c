@@ -819,7 +819,7 @@ static uint64_t memory_of(const struct scan_item *item)
 
 static void info_prefixes(struct info *info)
 {
-    struct prefix_size all[PREFIX_SIZES_MOST];
+    struct prefix_size all[PREFIX_SIZES_MAX];
     double sum;
     unsigned n =
         prefix_sizes(info->server->store, memory_of, (uint64_t)clock_now_us(), info->x->now, all, &sum);

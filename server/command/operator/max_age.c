@@ -253,7 +253,7 @@ bool follow_stats(struct server *server, unsigned i,
                   void (*visit)(void *arg, const char *name, const char *value), void *arg)
 {
     struct followed *followed = store_followed(server->store);
-    struct followed_stats all[FOLLOWED_MOST], *f = &all[i];
+    struct followed_stats all[FOLLOWED_MAX], *f = &all[i];
     char text[300];
 
     if (followed == NULL || i >= followed_stats(followed, clock_items(), all))
@@ -272,7 +272,7 @@ bool follow_stats(struct server *server, unsigned i,
 bool follow_advice(struct server *server, unsigned i, char text[FOLLOW_ADVICE_MAX])
 {
     struct followed *followed = store_followed(server->store);
-    struct followed_stats all[FOLLOWED_MOST];
+    struct followed_stats all[FOLLOWED_MAX];
     int len;
 
     if (followed == NULL || i >= followed_stats(followed, clock_items(), all))

@@ -77,7 +77,7 @@ uint64_t key_scan(struct exec *x, uint64_t cursor, struct key_listing *list)
 {
     enum { AT_ONCE = 500 };
     uint64_t items = store_db_count(x->store, x->db).items;
-    size_t count = list->words->count < KEY_SCAN_MOST ? list->words->count : KEY_SCAN_MOST;
+    size_t count = list->words->count < KEY_SCAN_MAX ? list->words->count : KEY_SCAN_MAX;
     struct visit visit = {x, list};
     VISITS_ARE_FREE();
 

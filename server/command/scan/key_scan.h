@@ -4,7 +4,7 @@
 
 #include "server/command/scan/scan_words.h"
 
-enum { KEY_SCAN_MOST = 10000 }; /* one call visits about so many keys at most, even if COUNT is higher */
+enum { KEY_SCAN_MAX = 10000 }; /* one call visits about so many keys at most, even if COUNT is higher */
 
 /* The keys for the reply. The reply begins with the next cursor, which is known only at the end, so they are
  * first written to a separate buffer. */

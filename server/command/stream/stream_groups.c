@@ -514,7 +514,7 @@ struct autoclaim {
 
 static bool read_autoclaim(struct exec *x, const struct request *rq, struct autoclaim *a)
 {
-    enum { COUNT_MOST = 1 << 24 };
+    enum { COUNT_MAX = 1 << 24 };
 
     *a = (struct autoclaim){.claim = {.times = -1, .delivered = stream_now(x)}, .count = 100};
     if (!read_idle(x, rq->argv[4], "Invalid min-idle-time argument for XAUTOCLAIM", &a->claim) ||
@@ -524,7 +524,7 @@ static bool read_autoclaim(struct exec *x, const struct request *rq, struct auto
         if (slice_is(rq->argv[i], "justid")) {
             a->claim.just_id = true;
         } else if (i + 1 < rq->argc && slice_is(rq->argv[i], "count")) {
-            if (!slice_to_i64(rq->argv[++i], &a->count) || a->count < 1 || a->count > COUNT_MOST)
+            if (!slice_to_i64(rq->argv[++i], &a->count) || a->count < 1 || a->count > COUNT_MAX)
                 return reply_err(x, "COUNT must be > 0");
         } else {
             return reply_syntax_error(x);

@@ -394,10 +394,10 @@ static bool settle_ids(struct exec *x, const struct request *rq, const struct wi
  * entries meanwhile, or change their times with XCLAIM. */
 static span time_to_claim(struct exec *x, const struct request *rq, const void *arg)
 {
-    enum { LOOK_LEAST_MS = 10, LOOK_MOST_MS = 1000 };
+    enum { LOOK_MIN_MS = 10, LOOK_MAX_MS = 1000 };
     const struct wish *w = arg;
-    uint64_t least = w->idle_ms == 0 || w->idle_ms > LOOK_MOST_MS ? LOOK_MOST_MS
-                     : w->idle_ms < LOOK_LEAST_MS                 ? LOOK_LEAST_MS
+    uint64_t least = w->idle_ms == 0 || w->idle_ms > LOOK_MAX_MS ? LOOK_MAX_MS
+                     : w->idle_ms < LOOK_MIN_MS                 ? LOOK_MIN_MS
                                                                   : w->idle_ms;
 
     for (uint32_t i = 0; i < w->streams; i++) {

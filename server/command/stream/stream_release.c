@@ -71,8 +71,8 @@ static uint64_t times_after(const struct release *r, uint32_t times)
     if (r->times >= 0)
         return (uint64_t)r->times;
     if (r->mode == FATAL)
-        return STREAM_TIMES_MOST;
-    return times - (r->mode == SILENT && times > 0 && times < STREAM_TIMES_MOST);
+        return STREAM_TIMES_MAX;
+    return times - (r->mode == SILENT && times > 0 && times < STREAM_TIMES_MAX);
 }
 
 /* Returns how many entries were released. Stops early if there is no memory. */

@@ -16,7 +16,7 @@
 #include "server/core/command.h"
 #include "server/metrics/top_keys.h"
 
-enum { HOT_KEYS_SESSION_MOST = 64 }; /* the most keys that a session returns */
+enum { HOT_KEYS_SESSION_MAX = 64 }; /* the most keys that a session returns */
 
 /* The arguments of HOTKEYS START. */
 struct hot_wanted {
@@ -72,7 +72,7 @@ void hot_keys_forget(struct exec *x); /* deletes the results of the session, and
 struct hot_session hot_keys_session(const struct exec *x);
 struct hot_totals hot_keys_totals(const struct exec *x);
 /* Writes the keys that needed the most time or bytes to `out`, in descending order. `out` must have space for
- * HOT_KEYS_SESSION_MOST keys. Returns their number. */
+ * HOT_KEYS_SESSION_MAX keys. Returns their number. */
 unsigned hot_keys_heaviest(const struct exec *x, bool by_time, struct top_key *out);
 
 /* Writes the keys with the most requests per second to `out`, in descending order, and at most `most` of

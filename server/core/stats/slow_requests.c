@@ -64,7 +64,7 @@ const char *slow_requests_apply(struct slow_requests *w, const struct options *o
         return "latency-tracking-info-percentiles should consist of at most 16 numbers from 0.0 to 100.0";
     atomic_store_explicit(&w->slow_ns, slow, memory_order_relaxed);
     atomic_store_explicit(&w->latency_ns, latency, memory_order_relaxed);
-    atomic_store_explicit(&w->least_ns, slow < latency ? slow : latency, memory_order_relaxed);
+    atomic_store_explicit(&w->min_ns, slow < latency ? slow : latency, memory_order_relaxed);
     atomic_store_explicit(&w->tracking, option_live(o, latency_tracking), memory_order_relaxed);
     slowlog_set_max(w->slowlog, (size_t)option_live(o, slowlog_max_len));
     return NULL;

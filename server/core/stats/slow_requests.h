@@ -13,7 +13,7 @@
 struct slow_requests {
     _Atomic uint64_t slow_ns;    /* slower requests are added to the slowlog; UINT64_MAX: none */
     _Atomic uint64_t latency_ns; /* slower requests are events of LATENCY; UINT64_MAX: none */
-    _Atomic uint64_t least_ns;   /* the smaller one of these two */
+    _Atomic uint64_t min_ns;   /* the smaller one of these two */
     _Atomic bool tracking;       /* the option latency-tracking: keep histograms */
     struct slowlog *slowlog;
     struct latency *latency;
@@ -35,7 +35,7 @@ const char *slow_requests_apply(struct slow_requests *slow_requests, const struc
 /* Returns true if every request has to be timed, because a limit is very low. */
 static inline bool slow_requests_time_each(const struct slow_requests *slow_requests)
 {
-    return atomic_load_explicit(&slow_requests->least_ns, memory_order_relaxed) < SLOW_REQUESTS_TIME_EACH_NS;
+    return atomic_load_explicit(&slow_requests->min_ns, memory_order_relaxed) < SLOW_REQUESTS_TIME_EACH_NS;
 }
 
 /* Checks the time of a request. The second function is only called for slow requests, so it is not
@@ -44,7 +44,7 @@ void slow_requests_add(struct exec *x, const struct command *command, const stru
 static inline void slow_requests_look(struct exec *x, const struct slow_requests *slow_requests,
                                       const struct command *command, const struct request *rq, uint64_t ns)
 {
-    if (__builtin_expect(ns >= atomic_load_explicit(&slow_requests->least_ns, memory_order_relaxed), 0))
+    if (__builtin_expect(ns >= atomic_load_explicit(&slow_requests->min_ns, memory_order_relaxed), 0))
         slow_requests_add(x, command, rq, ns);
 }
 /* Records a batch that was slower than a limit, and whose requests were not timed one by one. `first` is its

@@ -9,8 +9,8 @@
 #include "server/journal/core/steps.h"
 
 enum {
-    MEMBERS_LEAST = 4,     /* with fewer, a piece would copy most of the collection */
-    CONSUMERS_MOST = 1000, /* and groups. A replay searches them for each step */
+    MEMBERS_MIN = 4,     /* with fewer, a piece would copy most of the collection */
+    CONSUMERS_MAX = 1000, /* and groups. A replay searches them for each step */
 };
 
 /* An integer, so that a set of integers keeps its encoding. A real member with this name is sent last. */
@@ -344,11 +344,11 @@ bool pieces_suit(struct slice image)
     uint64_t consumers = 0;
 
     if (image.data[0] != COLLECTION_STREAM)
-        return collection_count(image.data) >= MEMBERS_LEAST;
+        return collection_count(image.data) >= MEMBERS_MIN;
     for (const struct stream_group *g = NULL;
-         consumers <= CONSUMERS_MOST && (g = stream_group_next(image.data, g)) != NULL;)
+         consumers <= CONSUMERS_MAX && (g = stream_group_next(image.data, g)) != NULL;)
         consumers += 1 + g->consumers_len;
-    return consumers <= CONSUMERS_MOST;
+    return consumers <= CONSUMERS_MAX;
 }
 
 size_t pieces_begin(struct pieces *p, struct slice image, uint8_t run[PACKED_MAX])

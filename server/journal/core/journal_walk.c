@@ -15,7 +15,7 @@ enum {
     STUCK_MS = 100,
     LARGE_BYTES = 1 << 20, /* a shorter collection is recorded as a whole, which is replayed faster */
     PIECE_BYTES = 32 * 1024,
-    LIST_PIECES_MOST = 2048, /* each piece of a list begins with a search */
+    LIST_PIECES_MAX = 2048, /* each piece of a list begins with a search */
     CHECKED_PIECES = 8,      /* see is_checked() */
 };
 
@@ -114,7 +114,7 @@ static bool needs_pieces(const struct journal *j, const struct store_edit *e)
 
 static size_t piece_bytes(const struct journal *j, const struct store_edit *e)
 {
-    size_t of_list = e->stored.data[0] == COLLECTION_LIST ? e->stored.len / LIST_PIECES_MOST : 0;
+    size_t of_list = e->stored.data[0] == COLLECTION_LIST ? e->stored.len / LIST_PIECES_MAX : 0;
 
     if (is_checked(j, e))
         return e->stored.len / CHECKED_PIECES;

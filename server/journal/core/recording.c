@@ -5,7 +5,7 @@
 #include "server/journal/core/journal_inside.h"
 #include "server/journal/core/steps.h"
 
-enum { PINNED_LEAST = 64 * 1024 }; /* shorter values are copied, because a pin may cause a copy later */
+enum { PINNED_MIN = 64 * 1024 }; /* shorter values are copied, because a pin may cause a copy later */
 
 /* ---- parts of records ---- */
 
@@ -79,7 +79,7 @@ static void put_value(struct out *out, const struct store_edit *e)
     struct blob *copy;
 
     record_put_number(out, value.len);
-    if (e->blob == NULL || e->packed || value.len < PINNED_LEAST) {
+    if (e->blob == NULL || e->packed || value.len < PINNED_MIN) {
         out_append(out, value.data, value.len);
     } else if (!state_is_filter(e->state)) {
         blob_pin(e->blob);
@@ -278,7 +278,7 @@ static void written(void *arg, struct store_edit *e, unsigned what)
     if ((!has_new_value && !(what & NOTED_HEAD)) || (w = recording_for(j, &e->key, notes)) == NULL)
         return;
     if (needs_put(w, e, what)) {
-        w->puts_of_large += notes->had && state_is_typed(e->state) && e->stored.len >= PINNED_LEAST;
+        w->puts_of_large += notes->had && state_is_typed(e->state) && e->stored.len >= PINNED_MIN;
         put_whole(j, w, e);
     } else {
         if (has_new_value)

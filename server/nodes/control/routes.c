@@ -17,7 +17,7 @@
 enum {
     SPINS = 2000,           /* about as long as a batch of small requests takes */
     LOOK_NS = 50 * 1000,    /* after that, the first pause between two checks */
-    LOOK_NS_MOST = 1000000, /* the pause doubles up to this limit */
+    LOOK_MAX_NS = 1000000, /* the pause doubles up to this limit */
     /* The thread gives up after this time. It is the time for all workers together, and long enough for a
      * busy machine. */
     MAX_WAIT_MS = 100
@@ -157,7 +157,7 @@ static bool wait_for(const struct routes_user *user, uint64_t version, instant u
         if (!is_before(clock_steady(), until))
             return false;
         nanosleep(&pause, NULL);
-        if (pause.tv_nsec < LOOK_NS_MOST)
+        if (pause.tv_nsec < LOOK_MAX_NS)
             pause.tv_nsec *= 2;
     }
 }

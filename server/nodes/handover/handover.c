@@ -286,11 +286,11 @@ bool handover_is_settled(struct worker *w, const struct key *key)
     return false;
 }
 
-bool handover_settle_now(struct worker *w, const struct key *key, int64_t most_ms)
+bool handover_settle_now(struct worker *w, const struct key *key, int64_t max_ms)
 {
     static const struct timespec pause = {.tv_nsec = 200 * 1000};
     struct handover *h = w->server->handover;
-    int64_t until = clock_ticks_ms() + most_ms, left;
+    int64_t until = clock_ticks_ms() + max_ms, left;
 
     CHECK(w->exec.alone);
     while (!handover_is_settled(w, key)) {

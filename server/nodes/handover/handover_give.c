@@ -21,7 +21,7 @@ enum {
     LOOK = 256,        /* number of slots that are searched while a shard is locked */
 };
 
-_Static_assert((int)KEY_NAME_MOST == (int)STORE_KEY_MAX, "key_names.h refuses longer ones");
+_Static_assert((int)KEY_NAME_MAX == (int)STORE_KEY_MAX, "key_names.h refuses longer ones");
 
 /* ---- encoding ---- */
 
@@ -144,7 +144,7 @@ struct listing {
     uint16_t asker;
     enum pass pass;
     struct out *out;
-    unsigned keys, most;
+    unsigned keys, max;
     size_t begun;
 };
 
@@ -209,18 +209,18 @@ enum peer_status handover_serve_list(struct worker *w, const struct node_questio
         return PEER_NOT_MINE;
     cursor = number_get(body.data, 8);
     l.pass = (enum pass)body.data[8];
-    l.most = (unsigned)number_get(body.data + 9, 2);
-    if (l.most > PAGE_KEYS_MAX)
-        l.most = PAGE_KEYS_MAX;
+    l.max = (unsigned)number_get(body.data + 9, 2);
+    if (l.max > PAGE_KEYS_MAX)
+        l.max = PAGE_KEYS_MAX;
     out_append(out, head, sizeof head);
     VISITS_ARE_FREE(); /* the other node asks for a part of a scan */
     do {
-        /* All keys of one search are listed, even if there are more than `most`, because the cursor cannot
+        /* All keys of one search are listed, even if there are more than `max`, because the cursor cannot
          * point between them. */
-        cursor = store_scan(w->server->store, STORE_ALL_DATABASES, cursor, l.most < LOOK ? l.most : LOOK,
+        cursor = store_scan(w->server->store, STORE_ALL_DATABASES, cursor, l.max < LOOK ? l.max : LOOK,
                             long_ago, list, &l);
         looked += LOOK;
-    } while (cursor != 0 && looked < PAGE_SLOTS && l.keys < l.most && out->len - l.begun < PAGE_BYTES);
+    } while (cursor != 0 && looked < PAGE_SLOTS && l.keys < l.max && out->len - l.begun < PAGE_BYTES);
     if (cursor == 0 && l.pass == PASS_ALL)
         loads_each_key(w, list_load, &l);
     if (out->failed)

@@ -36,7 +36,7 @@ struct round {
     struct out page;    /* the names of the last page */
     size_t page_done;   /* bytes of it that were dealt with */
     unsigned take_keys; /* most keys in the next TAKE, see pace() */
-    int64_t least_ms;   /* how long a small TAKE needs */
+    int64_t min_ms;   /* how long a small TAKE needs */
     /* copy of handover->gained when the round began, for the granules with this source; 0 for all others */
     uint32_t gained[GRANULES_MAX];
 };
@@ -117,7 +117,7 @@ static inline uint64_t rate_burst(const struct worker *w)
 bool handover_is_settled(struct worker *worker, const struct key *key);
 /* Like handover_is_settled(), for a script that runs alone and cannot begin again: waits for the item on the
  * spot, for at most this time. */
-bool handover_settle_now(struct worker *w, const struct key *key, int64_t most_ms);
+bool handover_settle_now(struct worker *w, const struct key *key, int64_t max_ms);
 
 /* ---- bodies of BATCH ---- */
 

@@ -250,9 +250,9 @@ static void pace(struct round *r, const struct taking *t)
 {
     int64_t took_ms = since(r->worker->steady, t->began).ms, more_ms;
 
-    if (t->bytes <= SMALL_TAKE_BYTES || r->take_keys == 1 || took_ms < r->least_ms)
-        r->least_ms = took_ms;
-    more_ms = took_ms - r->least_ms;
+    if (t->bytes <= SMALL_TAKE_BYTES || r->take_keys == 1 || took_ms < r->min_ms)
+        r->min_ms = took_ms;
+    more_ms = took_ms - r->min_ms;
     if (more_ms > TAKE_MS)
         r->take_keys = 1 + (unsigned)((t->len - 1) * TAKE_MS / more_ms);
     else if (t->len == r->take_keys)

@@ -66,7 +66,7 @@ static void ask(struct worker *w, uint16_t member, const char name[FOLLOWED_NAME
 /* Asks each other node about each limit. */
 static void ask_all(struct worker *w, const struct routes *r, struct survey *s)
 {
-    struct followed_stats limits[FOLLOWED_MOST];
+    struct followed_stats limits[FOLLOWED_MAX];
     unsigned len = followed_stats(s->followed, w->now, limits);
 
     for (uint16_t i = 0; i < r->view->member_count; i++) {
@@ -110,7 +110,7 @@ void last_report_tick(struct worker *w)
 void last_report_put(struct server *server, struct out *out)
 {
     struct followed *f = store_followed(server->store);
-    struct followed_stats limits[FOLLOWED_MOST];
+    struct followed_stats limits[FOLLOWED_MAX];
     unsigned len = f != NULL ? followed_stats(f, clock_items(), limits) : 0;
     char text[FOLLOWED_TEXT_MAX], line[FOLLOWED_TEXT_MAX + FOLLOWED_NAME_MAX + 3];
 

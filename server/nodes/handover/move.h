@@ -111,7 +111,7 @@ void move_end_all(struct worker *w);
  * is going to bring this key, or 0. The second one gets its answer on the spot. It returns false if that is
  * not possible within this time. */
 uint64_t move_that_brings(struct worker *w, enum peer_kind kind, const struct key *key);
-bool move_await(struct worker *w, uint64_t number, int64_t most_ms);
+bool move_await(struct worker *w, uint64_t number, int64_t max_ms);
 
 /* Removes what an answer says about one key from `bytes`, the rest of the answer. The times of
  * the wire item then count from w->now. Returns false if the answer is malformed. The caller compares the

@@ -10,7 +10,7 @@
 
 enum {
     ANSWER_MAX = 1 << 20, /* most bytes of items in one answer. The recipient asks again for the rest */
-    PINNED_LEAST = 16 * 1024,
+    PINNED_MIN = 16 * 1024,
     CONFIRM_MS = 5000, /* how long a node that stops waits until an answer is confirmed */
     REFUSED_MS = 3000, /* a recipient without room asks again within this time */
 };
@@ -41,7 +41,7 @@ static enum taken_what put_item(struct store_edit *e, const struct node_question
     size_t size = wire_item_size(p);
     enum taken_what what = decide(terms, size, sent + (q->terms != NULL ? q->terms->pinned : 0));
     bool pins = q->terms != NULL && q->terms->may_pin && e->blob != NULL && !e->packed &&
-                p->value.len >= PINNED_LEAST;
+                p->value.len >= PINNED_MIN;
     uint8_t *to;
 
     if (what != TAKEN_WIRE_ITEM)

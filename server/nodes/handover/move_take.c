@@ -880,9 +880,9 @@ static void on_second_answer(void *arg, struct call *call, const struct call_ans
 }
 
 /* Waits for a call that has just been sent, and forgets it if there is no answer in time. */
-static bool await_or_forget(struct call *call, int64_t most_ms)
+static bool await_or_forget(struct call *call, int64_t max_ms)
 {
-    if (call != NULL && call->link != NULL && link_answers_now(call->link, call, most_ms))
+    if (call != NULL && call->link != NULL && link_answers_now(call->link, call, max_ms))
         return true;
     call_forget(&call);
     return false;
@@ -890,7 +890,7 @@ static bool await_or_forget(struct call *call, int64_t most_ms)
 
 /* The worker that has begun the move cannot store its items before the script has ended. But the donor sends
  * the same answer to each worker that asks with the same number. */
-static bool ask_instead(struct worker *w, struct move *m, uint16_t member, int64_t most_ms)
+static bool ask_instead(struct worker *w, struct move *m, uint16_t member, int64_t max_ms)
 {
     static const struct timespec pause = {.tv_nsec = 200 * 1000};
     struct second_question q = {w, m};
@@ -900,7 +900,7 @@ static bool ask_instead(struct worker *w, struct move *m, uint16_t member, int64
     if (!link_is_up(l) || m->options.bare)
         return false;
     m->in_doubt = true;
-    if (!await_or_forget(send_wrapped(w, member, m, URGE_UTMOST, &o), most_ms))
+    if (!await_or_forget(send_wrapped(w, member, m, URGE_UTMOST, &o), max_ms))
         return false;
     if (!m->is_stored) /* the donor still works on the first question */
         nanosleep(&pause, NULL);
@@ -908,22 +908,22 @@ static bool ask_instead(struct worker *w, struct move *m, uint16_t member, int64
 }
 
 /* Returns false if waiting is in vain. */
-static bool await_once(struct worker *w, struct move *m, int64_t most_ms)
+static bool await_once(struct worker *w, struct move *m, int64_t max_ms)
 {
     uint16_t member = member_of(w, m->donor);
 
     if (member == NOBODY)
         return false;
     if (m->worker != w)
-        return ask_instead(w, m, member, most_ms);
+        return ask_instead(w, m, member, max_ms);
     if (m->call == NULL)
         ask(m, member);
-    return m->call != NULL && m->call->link != NULL && link_answers_now(m->call->link, m->call, most_ms);
+    return m->call != NULL && m->call->link != NULL && link_answers_now(m->call->link, m->call, max_ms);
 }
 
-bool move_await(struct worker *w, uint64_t number, int64_t most_ms)
+bool move_await(struct worker *w, uint64_t number, int64_t max_ms)
 {
-    int64_t until = clock_ticks_ms() + most_ms, left;
+    int64_t until = clock_ticks_ms() + max_ms, left;
     struct move *m;
 
     CHECK(w->exec.alone);

@@ -174,7 +174,7 @@ bool wire_item_take(struct slice *bytes, struct wire_item *p)
         return false;
     p->brief = p->tags.len > 0 && number_get(bytes->data + size - 8, 8) == BRIEF_TAG;
     p->tags.len -= p->brief;
-    if (p->tags.len > STORE_TAGS_MOST)
+    if (p->tags.len > STORE_TAGS_MAX)
         return false;
     p->key.data = at;
     p->value.data = at + p->key.len;
@@ -264,7 +264,7 @@ bool wire_item_has_expired(const struct wire_item *p)
 
 bool wire_item_is_spent(const struct wire_item *p)
 {
-    return p->is_spendable && p->value.len >= SPENT_BUFFER_LEAST;
+    return p->is_spendable && p->value.len >= SPENT_BUFFER_MIN;
 }
 
 enum store_status wire_item_build(struct wire_item *p, instant now)

@@ -47,7 +47,7 @@ void inbound_run_bundle(struct worker *w, struct inbound *h, unsigned first)
         }
         len = out->len - at - PEER_RESULT_HEAD + out->pinned_bytes - before;
         h->round_order.bytes += len;
-        if (len > h->reply_most)
+        if (len > h->reply_max)
             *status = PEER_TOO_LONG;
         if (*status != PEER_OK) {
             out_cut(out, at + PEER_RESULT_HEAD, pins);

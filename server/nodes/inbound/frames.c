@@ -44,7 +44,7 @@ enum {
     FULL_BYTES = 256 * 1024, /* if there are more bytes of answers than this, they are sent before the next
                                 requests are executed */
     /* A frame that is too long would break the link. The margin is for the other parts of an answer. */
-    REPLY_MOST = PEER_BODY_MAX - (16 << 20),
+    REPLY_MAX = PEER_BODY_MAX - (16 << 20),
 };
 
 /* ---- from frames to requests ---- */
@@ -348,7 +348,7 @@ static uint32_t max_wait_for(const struct worker *w, const struct session *s)
  * continues for the other clients. */
 static bool is_too_long(const struct inbound *h, const struct out *out, size_t mark, size_t pinned)
 {
-    return out->len - mark + out->pinned_bytes - pinned > h->reply_most;
+    return out->len - mark + out->pinned_bytes - pinned > h->reply_max;
 }
 
 /* Writes the rest of a long reply. If the producer first has to go through all items, for example for KEYS,
@@ -757,7 +757,7 @@ enum dispatch_status inbound_dispatch(struct worker *w, struct dispatch_input *i
     if (w->batch->asked == NULL && (w->batch->asked = malloc(BATCH * sizeof(struct asked))) == NULL)
         return DISPATCH_CLOSE;
     /* The limit for clients applies to each reply, not to the link. */
-    c->inbound->reply_most = limit < REPLY_MOST ? limit : REPLY_MOST;
+    c->inbound->reply_max = limit < REPLY_MAX ? limit : REPLY_MAX;
     w->out.limit = 0;
     status = !c->is_request ? serve_link(w, c->inbound, in) : serve_again(w, c, in);
     w->out.limit = limit;

@@ -16,15 +16,15 @@
 
 /* Begin with zeros. */
 struct pipeline_order {
-    uint64_t lines[PEER_BUNDLE_MOST]; /* a ring */
-    bool executed[PEER_BUNDLE_MOST];
+    uint64_t lines[PEER_BUNDLE_MAX]; /* a ring */
+    bool executed[PEER_BUNDLE_MAX];
     unsigned next;
 };
 
 /* Call it for each REQUEST of the link, in their order. */
 static inline void pipeline_order_note(struct pipeline_order *f, uint64_t line, bool executed)
 {
-    unsigned at = f->next++ % PEER_BUNDLE_MOST;
+    unsigned at = f->next++ % PEER_BUNDLE_MAX;
 
     f->lines[at] = line;
     f->executed[at] = executed;
@@ -33,8 +33,8 @@ static inline void pipeline_order_note(struct pipeline_order *f, uint64_t line, 
 /* Returns true if the latest request of this line was executed at once. */
 static inline bool pipeline_order_may_run(const struct pipeline_order *f, uint64_t line)
 {
-    for (unsigned back = 1; back <= PEER_BUNDLE_MOST; back++) {
-        unsigned at = (f->next - back) % PEER_BUNDLE_MOST;
+    for (unsigned back = 1; back <= PEER_BUNDLE_MAX; back++) {
+        unsigned at = (f->next - back) % PEER_BUNDLE_MAX;
 
         if (f->lines[at] == line)
             return f->executed[at];

@@ -2,7 +2,7 @@
 
 #include "server/nodes/remote/ask/key_places.h"
 
-enum { WORDS_MOST = 128 /* a longer request in a transaction counts as one that uses all keys */ };
+enum { WORDS_MAX = 128 /* a longer request in a transaction counts as one that uses all keys */ };
 
 /* What a request or a transaction does. */
 struct effects {
@@ -31,8 +31,8 @@ static void add_request(struct effects *effects, const struct command *c, const 
 
 static void add_transaction(struct effects *effects, struct slice body)
 {
-    struct slice words[WORDS_MOST], part;
-    struct request rq = {.argv = words, .argv_max = WORDS_MOST};
+    struct slice words[WORDS_MAX], part;
+    struct request rq = {.argv = words, .argv_max = WORDS_MAX};
     uint64_t asker;
 
     while (peer_next_part(&body, &part)) {

@@ -48,8 +48,8 @@ struct borrowed {
     /* The keys of the places. They lie together, because each forwarded read looks at WAYS of them. The last
      * bit is cleared while the key has no loan, so that keys which change all the time cost no more than
      * others. */
-    _Alignas(64) _Atomic uint64_t keys[BORROWED_MOST];
-    struct place places[BORROWED_MOST];
+    _Alignas(64) _Atomic uint64_t keys[BORROWED_MAX];
+    struct place places[BORROWED_MAX];
 };
 
 /* This reserves half a megabyte. A node that forwards no reads uses only one page of it. */
@@ -57,7 +57,7 @@ struct borrowed *borrowed_new(void)
 {
     struct borrowed *b = pages_reserve_struct(sizeof *b);
 
-    _Static_assert(BORROWED_MOST == 1 << PLACE_BITS, "a ticket has its place in it");
+    _Static_assert(BORROWED_MAX == 1 << PLACE_BITS, "a ticket has its place in it");
     if (b == NULL)
         return NULL;
     b->tickets = 1;
@@ -100,7 +100,7 @@ struct answers *borrowed_answers(struct borrowed *b)
 
 static const struct place *place_of(const struct borrowed *b, uint64_t ticket)
 {
-    return &b->places[ticket & (BORROWED_MOST - 1)];
+    return &b->places[ticket & (BORROWED_MAX - 1)];
 }
 
 static size_t first_way(uint64_t key, unsigned most)
@@ -183,7 +183,7 @@ uint64_t borrowed_ticket(const struct borrowed *b, uint64_t key, unsigned most,
     return 0;
 }
 
-enum { NO_PLACE = BORROWED_MOST };
+enum { NO_PLACE = BORROWED_MAX };
 
 static bool is_place_of(const struct borrowed *b, size_t i, uint64_t key)
 {
@@ -280,7 +280,7 @@ uint64_t borrowed_ask(struct borrowed *b, uint64_t key, unsigned most, bool is_h
     if (most < WAYS || key == 0)
         return 0;
     LOCKED(&b->lock);
-    return ask(b, key, most < BORROWED_MOST ? most : BORROWED_MOST, is_hot, renews);
+    return ask(b, key, most < BORROWED_MAX ? most : BORROWED_MAX, is_hot, renews);
 }
 
 /* Handles the answer of the other node. The copy may be used until the loan ends, by whichever clock is
@@ -318,12 +318,12 @@ void borrowed_answered(struct borrowed *b, const struct borrowed_answer *a)
 {
     LOCKED(&b->lock);
 
-    answered(b, &b->places[a->ticket & (BORROWED_MOST - 1)], a);
+    answered(b, &b->places[a->ticket & (BORROWED_MAX - 1)], a);
 }
 
 void borrowed_return(struct borrowed *b, uint64_t ticket)
 {
-    struct place *p = &b->places[ticket & (BORROWED_MOST - 1)];
+    struct place *p = &b->places[ticket & (BORROWED_MAX - 1)];
     int64_t now_us = serving_clock_us(SERVING_TICKS);
     LOCKED(&b->lock);
 

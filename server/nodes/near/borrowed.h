@@ -27,7 +27,7 @@ struct answers;
 struct borrowed;
 struct heat_table;
 
-enum { BORROWED_MOST = 4096 }; /* keys */
+enum { BORROWED_MAX = 4096 }; /* keys */
 
 /* Returns NULL if there is not enough memory. */
 struct borrowed *borrowed_new(void);

@@ -11,8 +11,8 @@ enum {
     LINES = 1024,        /* lists of the hash table */
     CELLS = 32 * LINES,  /* of the filter. The keys of a cell are in the same list */
     RESTS = 1024,        /* number of keys for which the module remembers how often they change */
-    REST_LEAST_MS = 10,  /* pause after a change, for a key that seldom changes */
-    REST_MOST_MS = 1000, /* pause for a key that changes all the time */
+    REST_MIN_MS = 10,  /* pause after a change, for a key that seldom changes */
+    REST_MAX_MS = 1000, /* pause for a key that changes all the time */
     QUIET_MS = 250,      /* so long must such a key stay unchanged at the end of its pause */
     WORTH = 8,           /* lending a key is worthwhile if it is lent this many times longer than the pause */
 };
@@ -223,7 +223,7 @@ enum loans_answer loans_lend(struct loans *l, const struct loan *loan, instant n
 
     look_through(l, line_of(l, loan->key), now, &s, compare);
     if (s.called_in || is_resting(l, loan->key, now)) {
-        l->watch_until_ms = now.ms + REST_MOST_MS;
+        l->watch_until_ms = now.ms + REST_MAX_MS;
         return LOANS_REFUSED;
     }
     if (l->last_end_ms < loan->until.ms)
@@ -282,10 +282,10 @@ static void rest(struct rest *r, instant now)
     bool was_worth = !is_before(now, after(r->until, (span){r->ms * WORTH}));
 
     r->ms = was_worth ? r->ms / 2 : r->ms * 2;
-    if (r->ms < REST_LEAST_MS)
-        r->ms = REST_LEAST_MS;
-    if (r->ms > REST_MOST_MS)
-        r->ms = REST_MOST_MS;
+    if (r->ms < REST_MIN_MS)
+        r->ms = REST_MIN_MS;
+    if (r->ms > REST_MAX_MS)
+        r->ms = REST_MAX_MS;
     r->until = after(now, (span){r->ms});
 }
 

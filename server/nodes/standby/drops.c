@@ -24,7 +24,7 @@
 enum {
     SAME_MS = 5000, /* two nodes execute the same command within this time */
     DOUBTFUL_BYTES = 1 << 20,
-    DOUBTFUL_BYTES_MOST = 8 * DOUBTFUL_BYTES, /* the standby's thread may be too busy to close the replica */
+    UNCONFIRMED_BYTES_MAX = 8 * DOUBTFUL_BYTES, /* the standby's thread may be too busy to close the replica */
     NOTED_BYTES = 16 * 1024, /* a longer list is left to a scan, so that it does not fill the store's notes */
 };
 
@@ -176,7 +176,7 @@ static bool remember(struct replica *e, unsigned db, const struct group_drop *dr
 
     for (unsigned i = 0; i < count; i++)
         bytes += drop->names[i].len;
-    if ((e->drops != NULL && e->drops_bytes + bytes > DOUBTFUL_BYTES_MOST) || (d = malloc(bytes)) == NULL)
+    if ((e->drops != NULL && e->drops_bytes + bytes > UNCONFIRMED_BYTES_MAX) || (d = malloc(bytes)) == NULL)
         return false;
     *d = (struct doubtful_drop){.hash = hash, .ms = now_ms, .bytes = bytes, .db = db};
     if (drop != NULL)

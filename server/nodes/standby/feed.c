@@ -367,10 +367,10 @@ bool feed_receive(struct feed *f, struct worker *w)
 
 static bool is_silent(const struct feed *f)
 {
-    int64_t most_ms =
+    int64_t max_ms =
         MAX_WAIT_MS + ROUND_TRIPS * f->round_trip_ms + (int64_t)(f->bytes_under_way / APPLIED_PER_MS);
 
-    return f->waits_ms != 0 && clock_ticks_ms() - f->waits_ms > most_ms;
+    return f->waits_ms != 0 && clock_ticks_ms() - f->waits_ms > max_ms;
 }
 
 void feed_tick(struct feed *f, struct worker *w, bool has_paused)

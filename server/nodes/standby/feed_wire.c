@@ -11,7 +11,7 @@
 
 enum {
     READ_BYTES = 64 * 1024,
-    READ_MOST = 1 << 20,
+    READ_MAX = 1 << 20,
     KEPT_BYTES = 512 * 1024, /* a larger buffer is freed when it is empty */
     MANIFEST_HEAD = 13,
     HOLDER_BYTES = sizeof(struct node_id) + 8,
@@ -222,13 +222,13 @@ static enum feed_read receive_large(struct feed_wire *w)
 {
     size_t room = w->large->capacity - w->large_len;
 
-    return read_into(w, w->large->data + w->large_len, room < READ_MOST ? room : READ_MOST, &w->large_len);
+    return read_into(w, w->large->data + w->large_len, room < READ_MAX ? room : READ_MAX, &w->large_len);
 }
 
 enum feed_read feed_wire_receive(struct feed_wire *w)
 {
     struct out *in = &w->in;
-    size_t rest = out_pending(in), room = rest < READ_BYTES ? READ_BYTES : READ_MOST;
+    size_t rest = out_pending(in), room = rest < READ_BYTES ? READ_BYTES : READ_MAX;
     uint8_t *to;
 
     if (w->large != NULL)

@@ -49,7 +49,7 @@ struct feed_conn {
 /* ---- room ---- */
 
 /* Replicas may use the memory of the cache, but leave some to keys that move here. */
-static uint64_t most_kept_bytes(const struct server *server, const struct store_stats *stats)
+static uint64_t kept_bytes_limit(const struct server *server, const struct store_stats *stats)
 {
     uint64_t limit =
         option_share(option_live(&server->options, keep_memory), server_memory_limit(&server->options));
@@ -68,7 +68,7 @@ static bool has_room_for(struct server *server, uint64_t bytes)
     struct store_stats stats;
 
     store_stats(server->store, &stats);
-    return bytes == 0 || stats.kept_bytes + bytes <= most_kept_bytes(server, &stats);
+    return bytes == 0 || stats.kept_bytes + bytes <= kept_bytes_limit(server, &stats);
 }
 
 /* The caller holds the lock. */
@@ -146,7 +146,7 @@ static void measure(struct replicas *all, bool must_shed)
     all->is_full = stats.value_bytes >= stats.capacity_bytes / 10 * 9 &&
                    hidden_count(server, false) * FULL_PART > stats.items;
     if (is_freeing(all) ||
-        (kept <= most_kept_bytes(server, &stats) && !(must_shed && hidden > stats.capacity_bytes / 64)))
+        (kept <= kept_bytes_limit(server, &stats) && !(must_shed && hidden > stats.capacity_bytes / 64)))
         return;
     LOCKED(&all->lock);
     if (!shed_spares(all))
@@ -510,7 +510,7 @@ static bool take_all(struct replicas *all, struct feed_conn *in)
         in->read_ms = m.time_ms;
         status = take(all, e, &m, NULL);
     }
-    if (is_open && status == FEED_GOES_ON && feed_wire_expected(&in->wire) >= SPENT_BUFFER_LEAST)
+    if (is_open && status == FEED_GOES_ON && feed_wire_expected(&in->wire) >= SPENT_BUFFER_MIN)
         status = expect_large(all, &in->wire);
     LOCKED(&all->lock);
     e->is_applying = false;

@@ -13,7 +13,7 @@ static void add(struct http_tags *t, struct slice name)
         if (t->all.tags[i] == tag)
             return;
     }
-    if (t->all.len == STORE_TAGS_MOST)
+    if (t->all.len == STORE_TAGS_MAX)
         t->unclear = true;
     else
         t->all.tags[t->all.len++] = tag;

@@ -147,12 +147,12 @@ static bool uses_only_declared_keys(const struct run *run, const struct command 
  * have to wait for it. Scripts with many keys are not checked, because each check goes through them all. */
 static void note_guest(void *arg, struct slice name)
 {
-    enum { KEYS_MOST = 64 };
+    enum { KEYS_MAX = 64 };
     struct run *run = arg;
     struct declaring d = {run, true};
     uint64_t bit = UINT64_C(1) << store_key_in(run->x->store, run->x->db, name).hash % 64;
 
-    if (run->keys > KEYS_MOST || (run->seen_guests & bit))
+    if (run->keys > KEYS_MAX || (run->seen_guests & bit))
         return;
     check_declared(&d, name);
     if (d.all || !joint_is_guest(run->x, name))

@@ -94,7 +94,7 @@ static int redis_call(lua_State *lua)
     rq.argv = lua_newuserdata(lua, rq.argc * sizeof *rq.argv);
     for (uint32_t i = 0; i < rq.argc; i++) {
         rq.argv[i] = string_at(lua, (int)i + 1);
-        if (rq.argv[i].len > KEY_NAME_MOST || (run->bytes += rq.argv[i].len) > BYTES_MAX)
+        if (rq.argv[i].len > KEY_NAME_MAX || (run->bytes += rq.argv[i].len) > BYTES_MAX)
             return stop(lua);
     }
     if ((run->x->session->modes & SESSION_LIMITED) && !permit_quietly(run->x, command_find(rq.argv[0]), &rq))

@@ -24,8 +24,8 @@
 #include "server/store/eviction/own_writes.h"
 
 enum {
-    LOOK_LEAST = 100,         /* instructions between two checks of the clock */
-    LOOK_MOST = 10000,        /* the number grows up to this limit */
+    LOOK_MIN = 100,         /* instructions between two checks of the clock */
+    LOOK_MAX = 10000,        /* the number grows up to this limit */
     QUICK_NS = 1000000,       /* as long as the instructions take less time than this */
     TURN_MS = 20,             /* how long a script that has paused before runs until the next pause */
     TEXT_MAX = 600,           /* the longest error text. More text is added behind it, and must also fit */
@@ -33,7 +33,7 @@ enum {
     STACK_BYTES = 256 * 1024, /* part of the C stack for functions that call themselves */
     /* Number of scripts that each worker keeps compiled. Some programs write ids into their scripts, so they
      * never send the same one again. Compiled, it takes more than ten times the memory of its text. */
-    COMPILED_MOST = 500,
+    COMPILED_MAX = 500,
 };
 
 struct interpreter *interpreter_of(lua_State *lua)
@@ -306,7 +306,7 @@ static struct compiled *keep(struct interpreter *i, const struct compiled *found
 {
     struct compiled *c = malloc(sizeof *c);
 
-    forget_compiled(i, COMPILED_MOST - 1);
+    forget_compiled(i, COMPILED_MAX - 1);
     if (c == NULL) {
         lua_pop(i->lua, 1);
         script_unpin(&script);
@@ -458,10 +458,10 @@ static void set_pace(lua_State *lua, struct run *run)
     int64_t now = clock_ticks_ns(), took = now - run->looked_ns;
 
     run->looked_ns = now;
-    if (took < QUICK_NS && run->look_every < LOOK_MOST)
+    if (took < QUICK_NS && run->look_every < LOOK_MAX)
         run->look_every *= 10;
-    else if (took > 20 * QUICK_NS && run->look_every > LOOK_LEAST)
-        run->look_every = LOOK_LEAST;
+    else if (took > 20 * QUICK_NS && run->look_every > LOOK_MIN)
+        run->look_every = LOOK_MIN;
     else
         return;
     lua_sethook(lua, look, LUA_MASKCOUNT, run->look_every);
@@ -472,7 +472,7 @@ static void look(lua_State *lua, lua_Debug *frame)
     struct interpreter *i = interpreter_of(lua);
     struct run *run = &i->run;
     const struct exec *x = run->x;
-    int64_t ran_ms, most_ms = turn_ms(x), threshold = option_live(x->options, busy_reply_threshold);
+    int64_t ran_ms, max_ms = turn_ms(x), threshold = option_live(x->options, busy_reply_threshold);
 
     (void)frame;
     if (run->turn_ns == 0) {
@@ -488,7 +488,7 @@ static void look(lua_State *lua, lua_Debug *frame)
         interpreter_end(lua, i, run->ends);
     if (x->worker->finishing && scripts_is_busy_for(x->server, x->session))
         interpreter_end(lua, i, "ERR the script was stopped, as the node stops");
-    if (most_ms == 0 || ran_ms < most_ms)
+    if (max_ms == 0 || ran_ms < max_ms)
         return;
     if (may_let_go(lua, i)) {
         if (!gate_has_turn(x->server->gate, x->worker->index))
@@ -748,8 +748,8 @@ void interpreter_start(struct interpreter *i, struct exec *x, const struct scrip
     i->run.db = x->session->db;
     if (atomic_load_explicit(&x->server->modes, memory_order_relaxed) & SERVER_MONITORED)
         monitor_feed(x, NULL, call->rq); /* before the commands that the script calls: see CMD_SKIP_MONITOR */
-    i->run.look_every = LOOK_LEAST;
-    lua_sethook(i->thread, look, LUA_MASKCOUNT, LOOK_LEAST);
+    i->run.look_every = LOOK_MIN;
+    lua_sethook(i->thread, look, LUA_MASKCOUNT, LOOK_MIN);
     go_on(i, x, call);
 }
 

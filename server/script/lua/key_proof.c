@@ -4,7 +4,7 @@
 
 #include "server/command/atomic/used_keys.h"
 
-enum { DUMP_BYTES_MOST = 32 * 1024, CODE_MOST = 1000, CONSTANTS_MOST = 256, REGISTERS_MOST = 256 };
+enum { DUMP_BYTES_MAX = 32 * 1024, CODE_MAX = 1000, CONSTANTS_MAX = 256, REGISTERS_MAX = 256 };
 
 /* ---- the byte code of Lua 5.1, as lua_dump() writes it ---- */
 
@@ -41,11 +41,11 @@ struct instruction {
 };
 
 struct chunk {
-    uint8_t dump[DUMP_BYTES_MOST];
+    uint8_t dump[DUMP_BYTES_MAX];
     size_t dump_len;
     unsigned parameters, registers, code_len;
     const uint8_t *code;
-    struct slice texts[CONSTANTS_MOST]; /* empty for constants of other types */
+    struct slice texts[CONSTANTS_MAX]; /* empty for constants of other types */
 };
 
 static int take_dump(lua_State *lua, const void *bytes, size_t len, void *arg)
@@ -103,13 +103,13 @@ static bool read_chunk(struct chunk *c)
 
     if (!cut(&left, head, sizeof head) || memcmp(head, signature, sizeof signature) != 0 ||
         !cut_text(&left, &source) || !cut(&left, NULL, 2 * sizeof(int)) || !cut(&left, sizes, sizeof sizes) ||
-        !cut(&left, &c->code_len, sizeof(int)) || c->code_len > CODE_MOST)
+        !cut(&left, &c->code_len, sizeof(int)) || c->code_len > CODE_MAX)
         return false;
     c->parameters = sizes[1];
     c->registers = sizes[3];
     c->code = left.data;
     if (!cut(&left, NULL, c->code_len * sizeof(uint32_t)) || !cut(&left, &constants, sizeof(int)) ||
-        constants > CONSTANTS_MOST)
+        constants > CONSTANTS_MAX)
         return false;
     for (unsigned i = 0; i < constants; i++) {
         if (!cut_constant(&left, &c->texts[i]))
@@ -281,7 +281,7 @@ static void lead_to(const struct chunk *c, value *before, unsigned at, const val
 /* All jumps go forward, so all paths to an instruction are known when it is its turn. */
 static bool follow(const struct chunk *c, value *before)
 {
-    value r[REGISTERS_MOST + 1] = {0};
+    value r[REGISTERS_MAX + 1] = {0};
 
     for (unsigned i = 0; i < c->registers; i++)
         before[i] = i == 0 && c->parameters > 0 ? KEYS_TABLE : UNKNOWN;

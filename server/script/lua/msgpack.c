@@ -4,7 +4,7 @@
 
 #include <math.h>
 
-enum { NESTED_MOST = 16 }; /* tables that are nested more deeply are packed as nil */
+enum { NESTED_MAX = 16 }; /* tables that are nested more deeply are packed as nil */
 
 /* ---- packing ---- */
 
@@ -67,9 +67,9 @@ static void pack_number(lua_State *lua, struct text *t, lua_Number v)
     }
 }
 
-static void pack_head(lua_State *lua, struct text *t, size_t n, int few, size_t few_most, int type16)
+static void pack_head(lua_State *lua, struct text *t, size_t n, int few, size_t few_max, int type16)
 {
-    if (n <= few_most)
+    if (n <= few_max)
         add_byte(lua, t, (few | (int)n));
     else
         add_big(lua, t, n <= UINT16_MAX ? type16 : type16 + 1, n, n <= UINT16_MAX ? 2 : 4);
@@ -135,7 +135,7 @@ static void pack(lua_State *lua, struct text *t, int at, int depth)
     case LUA_TSTRING: pack_string(lua, t, at); return;
     case LUA_TBOOLEAN: add_byte(lua, t, lua_toboolean(lua, at) ? 0xc3 : 0xc2); return;
     case LUA_TTABLE:
-        if (depth < NESTED_MOST) {
+        if (depth < NESTED_MAX) {
             pack_table(lua, t, at, depth);
             return;
         }

@@ -216,7 +216,7 @@ static bool is_frontier(const struct matching *m, const uint8_t *s, const uint8_
     return !is_of_set(s == m->begin ? '\0' : s[-1], p, end - 1) && is_of_set(*s, p, end - 1);
 }
 
-static const uint8_t *match_most(struct matching *m, const uint8_t *s, const uint8_t *p, const uint8_t *end)
+static const uint8_t *match_greedy(struct matching *m, const uint8_t *s, const uint8_t *p, const uint8_t *end)
 {
     const uint8_t *last = s, *found = NULL;
 
@@ -228,7 +228,7 @@ static const uint8_t *match_most(struct matching *m, const uint8_t *s, const uin
     return found;
 }
 
-static const uint8_t *match_least(struct matching *m, const uint8_t *s, const uint8_t *p, const uint8_t *end)
+static const uint8_t *match_lazy(struct matching *m, const uint8_t *s, const uint8_t *p, const uint8_t *end)
 {
     const uint8_t *found;
 
@@ -269,9 +269,9 @@ static const uint8_t *match_items(struct matching *m, const uint8_t *s, const ui
         }
         end = class_end(m, p);
         switch (*end) {
-        case '*': return match_most(m, s, p, end);
-        case '+': return is_of_class(m, s, p, end) ? match_most(m, s + 1, p, end) : NULL;
-        case '-': return match_least(m, s, p, end);
+        case '*': return match_greedy(m, s, p, end);
+        case '+': return is_of_class(m, s, p, end) ? match_greedy(m, s + 1, p, end) : NULL;
+        case '-': return match_lazy(m, s, p, end);
         case '?':
             if (is_of_class(m, s, p, end) && (found = match(m, s + 1, end + 1)) != NULL)
                 return found;

@@ -7,7 +7,7 @@
  *   cn      n bytes; c0 packs a whole string, and unpacks as many bytes as the number before it says */
 #include "server/script/lua/inside.h"
 
-enum { INT_MAX_SIZE = 32, ALIGN_MOST = 8 };
+enum { INT_MAX_SIZE = 32, ALIGN_MAX = 8 };
 
 struct layout {
     const char *at; /* position in the format */
@@ -75,7 +75,7 @@ static bool next_option(lua_State *lua, struct layout *l, size_t total, struct o
         case '<': l->big = false; continue;
         case '=': l->big = __BYTE_ORDER__ == __ORDER_BIG_ENDIAN__; continue;
         case '!':
-            l->align = read_number(&l->at, ALIGN_MOST);
+            l->align = read_number(&l->at, ALIGN_MAX);
             if (l->align == 0 || (l->align & (l->align - 1)) != 0)
                 luaL_error(lua, "alignment %d is not a power of 2", (int)l->align);
             continue;

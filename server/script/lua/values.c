@@ -149,7 +149,7 @@ enum { TEXT_MAX = 1024, DEPTH_MAX = 1000 };
 struct answering {
     struct exec *x;
     int resp;    /* set by redis.setresp(): decides whether true becomes :1 or #t */
-    size_t most; /* limit for the reply in bytes, because a table can contain itself twice */
+    size_t max_bytes; /* limit for the reply in bytes, because a table can contain itself twice */
 };
 
 static void reply_value(lua_State *lua, const struct answering *a);
@@ -306,7 +306,7 @@ static void reply_value(lua_State *lua, const struct answering *a)
         reply_error(x, "ERR reached lua stack limit");
         return;
     }
-    if (x->out->failed || x->out->len > a->most)
+    if (x->out->failed || x->out->len > a->max_bytes)
         return;
     switch (lua_type(lua, -1)) {
     case LUA_TSTRING: reply_bulk(x, top_string(lua)); return;
@@ -333,7 +333,7 @@ void value_reply(lua_State *lua, struct exec *x, int resp)
     struct answering a = {x, resp, mark + option_live(x->options, client_output_buffer_limit)};
 
     reply_value(lua, &a);
-    if (x->out->failed || x->out->len <= a.most)
+    if (x->out->failed || x->out->len <= a.max_bytes)
         return;
     out_rollback(x->out, mark);
     reply_error(x, "ERR the script's reply is longer than client-output-buffer-limit");

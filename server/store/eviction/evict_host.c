@@ -30,11 +30,11 @@ static struct coming learn(const struct shard *s, item_ref ref, const struct ite
 /* Returns the next live item of the segment, if it is near. Its ref is 0 if there is none. */
 static struct coming next_after(const struct shard *s, const struct found *f)
 {
-    enum { LOOKED_AT_MOST = 4 };
+    enum { LOOKED_AT_MAX = 4 };
     uint32_t number = segment_of(&s->log, f->ref), at = segment_offset(&s->log, f->ref) + f->shape.size;
     struct item_shape shape;
 
-    for (unsigned i = 0; i < LOOKED_AT_MOST && at < s->log.segments[number].used; i++, at += shape.size) {
+    for (unsigned i = 0; i < LOOKED_AT_MAX && at < s->log.segments[number].used; i++, at += shape.size) {
         item_ref ref = segment_ref(&s->log, number, at);
 
         item_read(segment_item(&s->log, ref), &shape);
@@ -62,7 +62,7 @@ static void look_ahead(struct shard *s, unsigned queue, const struct found *f)
  * batch will probably evict them. So the waits for their buckets overlap. */
 static void scout(struct shard *s, struct scouted *next, item_ref ref)
 {
-    enum { LOOKED_AT_MOST = 4 * EVICTED_TOGETHER };
+    enum { LOOKED_AT_MAX = 4 * EVICTED_TOGETHER };
     uint32_t number = segment_of(&s->log, ref), at = segment_offset(&s->log, ref),
              used = s->log.segments[number].used;
     uint64_t weight = s->weight;
@@ -73,7 +73,7 @@ static void scout(struct shard *s, struct scouted *next, item_ref ref)
         __builtin_prefetch(segment_item(&s->log, ref) + i * shape.size +
                            16); /* right if they have one size */
     next->at = next->len = 0;
-    for (unsigned i = 0; i < LOOKED_AT_MOST && at < used; i++, at += shape.size) {
+    for (unsigned i = 0; i < LOOKED_AT_MAX && at < used; i++, at += shape.size) {
         ref = segment_ref(&s->log, number, at);
         item_read(segment_item(&s->log, ref), &shape);
         if (word0_flags(shape.word0) & ITEM_DEAD)

@@ -58,9 +58,9 @@ bool keep_has(const struct keep_rules *rules, unsigned db, struct slice name)
 
 bool keep_may_have_had(const struct keep_rules *rules, unsigned db, struct slice name)
 {
-    enum { SEARCHED_MOST = 64 };
+    enum { SEARCHED_MAX = 64 };
 
-    for (unsigned i = 0; rules != NULL && i < SEARCHED_MOST; rules = rules->older, i++) {
+    for (unsigned i = 0; rules != NULL && i < SEARCHED_MAX; rules = rules->older, i++) {
         if (keep_has(rules, db, name))
             return true;
     }

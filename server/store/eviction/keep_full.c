@@ -5,7 +5,7 @@
 #include "server/base/log.h"
 #include "server/store/store_inside.h"
 
-enum { SWEEPS_LEAST = 16, LOG_EVERY_MS = 60 * 1000 };
+enum { SWEEPS_MIN = 16, LOG_EVERY_MS = 60 * 1000 };
 
 bool store_keep_was_full(const struct store_local *local)
 {
@@ -45,7 +45,7 @@ static bool enter(struct shard *s, const struct shard *locked)
 
 void keep_sweep(struct store *store, struct shard *locked, uint64_t bytes, instant now)
 {
-    uint64_t sweeps = SWEEPS_LEAST + 4 * bytes / store->shards[0].log.segment_bytes;
+    uint64_t sweeps = SWEEPS_MIN + 4 * bytes / store->shards[0].log.segment_bytes;
 
     for (uint32_t i = 0; i < store->shards_len && sweeps > 0 && keep_lacks(store, bytes); i++) {
         struct shard *s = &store->shards[i];

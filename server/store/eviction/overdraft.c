@@ -7,7 +7,7 @@
 #include "server/store/store_inside.h"
 
 enum {
-    OVERDRAFT_LEAST = 16 << 20,
+    OVERDRAFT_MIN = 16 << 20,
     OVERDRAFT_PART = 16, /* of maxmemory. With maxmemory 0, a container has twice as much to spare */
     /* With less free memory, a limit counts as reached. Writes are refused before the last byte is used. */
     MARGIN = 16 * 1024,
@@ -22,7 +22,7 @@ uint64_t store_overdraft_bytes(const struct store *store)
 {
     uint64_t part = atomic_load_explicit(&store->memory_max, memory_order_relaxed) / OVERDRAFT_PART;
 
-    return part > OVERDRAFT_LEAST ? part : OVERDRAFT_LEAST;
+    return part > OVERDRAFT_MIN ? part : OVERDRAFT_MIN;
 }
 
 enum overdraft store_overdraft_of(const struct store_local *local)
@@ -196,8 +196,8 @@ static void add_to(struct need_part *part, int64_t bytes)
 {
     part->used = true;
     part->bytes += bytes;
-    if (part->bytes > part->most)
-        part->most = part->bytes;
+    if (part->bytes > part->peak)
+        part->peak = part->bytes;
 }
 
 void store_need_add(struct store_need *need, const struct key *key, int64_t bytes)
@@ -222,13 +222,13 @@ static enum store_room room_with(uint64_t debt, uint64_t quarter, bool fits)
 static enum store_room room_of_kept(struct store *store, const struct need_part *part, instant now)
 {
     if (part->used)
-        keep_sweep(store, NULL, (uint64_t)part->most + MARGIN, now);
+        keep_sweep(store, NULL, (uint64_t)part->peak + MARGIN, now);
     uint64_t debt = kept_debt(&store->kept, 0), quarter = quarter_of(store);
-    uint64_t most = store_keep_max(store), margin = most / 64 < MARGIN ? most / 64 : MARGIN;
+    uint64_t peak = store_keep_max(store), margin = peak / 64 < MARGIN ? peak / 64 : MARGIN;
 
     if (!part->used)
         return debt >= 3 * quarter ? ROOM_SPENT : ROOM_FREE;
-    return room_with(debt, quarter, atomic_load(&store->kept.weight) + (uint64_t)part->most + margin < most);
+    return room_with(debt, quarter, atomic_load(&store->kept.weight) + (uint64_t)part->peak + margin < peak);
 }
 
 /* Returns true if the shard can borrow what the request adds to it. `lent` is what other shards are going to
@@ -286,7 +286,7 @@ enum store_room store_room_for(const struct store_need *need, struct store_local
     if (store->debt >= quarter_of(store))
         refresh_debts(store);
     for (uint32_t i = 0; i < store->shards_len; i++) {
-        uint64_t bytes = (uint64_t)need->shards[i].most;
+        uint64_t bytes = (uint64_t)need->shards[i].peak;
         enum store_room room;
 
         if (!need->shards[i].used)

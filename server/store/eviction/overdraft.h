@@ -36,7 +36,7 @@ struct store_need {
     struct store *store;
     struct need_part {
         bool used;
-        int64_t bytes, most; /* the sum so far, and the highest sum */
+        int64_t bytes, peak; /* the sum so far, and the highest sum */
     } kept, shards[STORE_SHARDS_MAX];
 };
 

@@ -9,7 +9,7 @@
 enum {
     SLOTS_FEW = 16,
     SLOTS_LARGE = 8192,
-    SLOTS_MOST = 1 << 21, /* 16 MB for a million keys. Further keys of the request are not spared */
+    SLOTS_MAX = 1 << 21, /* 16 MB for a million keys. Further keys of the request are not spared */
 };
 
 /* The hashes that one request has written in one shard. The lock of the shard protects it. */
@@ -52,7 +52,7 @@ static void clear(struct own_keys *set)
 static bool grow(struct own_keys *set)
 {
     uint32_t len = set->slots_len * (set->slots_len < SLOTS_LARGE ? 8 : 2);
-    uint64_t *slots = len <= SLOTS_MOST ? calloc(len, sizeof *slots) : NULL;
+    uint64_t *slots = len <= SLOTS_MAX ? calloc(len, sizeof *slots) : NULL;
 
     if (slots == NULL)
         return false;

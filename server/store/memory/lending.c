@@ -44,7 +44,7 @@ static uint64_t lendable(const struct store *store)
 {
     uint64_t total = lending_total(store);
 
-    return larger(minus(total, store->shards_len * shard_room_least(store->shards)), total / 4 * 3);
+    return larger(minus(total, store->shards_len * shard_room_min(store->shards)), total / 4 * 3);
 }
 
 static uint64_t left_to_lend(const struct store *store)
@@ -84,7 +84,7 @@ static unsigned class_of(uint64_t bytes)
 /* Returns the lowest class of heavy values. All lighter ones fit into the share, even if that has shrunk. */
 static unsigned heavy_class(const struct shard *s)
 {
-    uint64_t usual = lending_total(s->store) / s->store->shards_len, least = shard_room_least(s);
+    uint64_t usual = lending_total(s->store) / s->store->shards_len, least = shard_room_min(s);
 
     return class_of(smaller(larger(usual, least) / HEAVY_PART, larger(s->loans.share, least) / 8));
 }
@@ -195,13 +195,13 @@ void lending_refresh(struct shard *s)
     s->loans.share = minus(lending_total(store), store->lending.lent) / store->shards_len;
 }
 
-uint64_t lending_capacity_most(const struct shard *s)
+uint64_t lending_capacity_max(const struct shard *s)
 {
     const struct store *store = s->store;
 
     if (!s->loans.is_storing || !evicts_nothing(s))
         return UINT64_MAX;
-    return larger(s->weight + minus(lending_total(store), store->lending.needed), shard_room_least(s));
+    return larger(s->weight + minus(lending_total(store), store->lending.needed), shard_room_min(s));
 }
 
 void shard_count_blob(struct shard *s, uint64_t now, uint64_t before)
@@ -252,7 +252,7 @@ static void spread(struct store *store)
 
 uint64_t store_set_memory_max(struct store *store, uint64_t bytes)
 {
-    bytes = smaller(bytes, store->memory_most);
+    bytes = smaller(bytes, store->memory_addressable);
     store->memory_max = bytes;
     groups_set_memory(store->groups, bytes);
     spread(store);

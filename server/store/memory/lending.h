@@ -51,7 +51,7 @@ struct loans {
 void lending_refresh(struct shard *s);
 /* Returns an upper limit for the capacity. Shards that evict nothing may have more than their shares, so a
  * large value needs room in the whole store, too. */
-uint64_t lending_capacity_most(const struct shard *s);
+uint64_t lending_capacity_max(const struct shard *s);
 /* Call this when a blob of the shard changes its size. A size of 0 means that there is no blob. */
 void shard_count_blob(struct shard *s, uint64_t now, uint64_t before);
 

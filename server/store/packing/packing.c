@@ -39,7 +39,7 @@ void packing_note_tried(struct shard *s, struct slice key, size_t len, bool is_p
 
 /* ---- long values that are changed in place ---- */
 
-enum { EDITED_LEAST = 64 * 1024 };
+enum { EDITED_MIN = 64 * 1024 };
 
 /* Keys share these marks. At worst, a value stays plain, or is packed once more. */
 static bool *edited_mark(struct shard *s, uint64_t hash)
@@ -49,7 +49,7 @@ static bool *edited_mark(struct shard *s, uint64_t hash)
 
 void packing_note_edited(const struct store_edit *e)
 {
-    if (e->stored.len >= EDITED_LEAST)
+    if (e->stored.len >= EDITED_MIN)
         *edited_mark(e->shard, e->key.hash) = true;
 }
 
@@ -113,7 +113,7 @@ void packing_note_stored(struct store_edit *e, const struct store_value *v, cons
     uint64_t weight = shard_weight_of(f);
 
     packing_later(e->shard, f->ref);
-    if (weight >= EDITED_LEAST)
+    if (weight >= EDITED_MIN)
         *edited_mark(e->shard, e->key.hash) = false;
     r->left_plain += weight;
     /* A full cache evicts its coldest items for plain values. But here the node would refuse writes, or lose
@@ -152,7 +152,7 @@ static const struct dictionary *dictionary_to_try(struct shard *s, struct slice 
 
     if (!may_pack(state, value))
         return NULL;
-    if (value.len >= EDITED_LEAST && resembles_bitmap(value)) {
+    if (value.len >= EDITED_MIN && resembles_bitmap(value)) {
         note_skipped(s, key, value.len);
         return NULL;
     }
@@ -168,7 +168,7 @@ const struct dictionary *packing_wanted(struct shard *s, const struct found *f)
 
     if (item_is_packed(&f->shape))
         return packing_is_current(s, key, value) ? NULL : packing_dictionary(s, key);
-    if (value.len >= EDITED_LEAST && *edited_mark(s, shard_hash_of(s, f->ref))) {
+    if (value.len >= EDITED_MIN && *edited_mark(s, shard_hash_of(s, f->ref))) {
         note_skipped(s, key, value.len);
         return NULL;
     }
@@ -250,7 +250,7 @@ static struct slice find_popular(struct store_local *local, unsigned number, uin
 static struct slice find_copy(struct store_local *local, const struct packed_value *packed, size_t len,
                               struct blob **blob, bool *is_wanted)
 {
-    enum { PINNED_LEAST = 32 * 1024 }; /* shorter replies are copied faster than they are sent from a blob */
+    enum { PINNED_MIN = 32 * 1024 }; /* shorter replies are copied faster than they are sent from a blob */
     uint64_t began = ticks_now();
     struct plain_copies *copies = shard_of(local->store, packed->key_hash)->packing.copies;
     struct plain_copy copy = plain_copies_find(copies, packed, is_wanted);
@@ -260,7 +260,7 @@ static struct slice find_copy(struct store_local *local, const struct packed_val
         if (copy.blob != NULL && *is_wanted)
             plain_copies_share(copies, packed, copy);
     }
-    if (copy.blob != NULL && (blob == NULL || copy.value.len < PINNED_LEAST)) {
+    if (copy.blob != NULL && (blob == NULL || copy.value.len < PINNED_MIN)) {
         copy.value = packer_hold(local->packer, copy.value);
         blob_unpin(&copy.blob);
     } else if (copy.blob != NULL) {
@@ -275,7 +275,7 @@ static void choose_to_thaw(struct repacking *r, uint64_t hash, item_ref ref)
 {
     enum { ONE_IN = 4 };
 
-    if (++r->passed % ONE_IN != 0 || r->chosen_len == THAWS_MOST)
+    if (++r->passed % ONE_IN != 0 || r->chosen_len == THAWS_MAX)
         return;
     r->chosen[r->chosen_len].hash = hash;
     r->chosen[r->chosen_len++].ref = ref;

@@ -13,8 +13,8 @@
 #include "server/store/memory/hazard.h"
 
 enum {
-    COPIES_MOST = 4096, /* values further down the ranking get few reads */
-    READS_LEAST = 2,    /* many values are read only once */
+    COPIES_MAX = 4096, /* values further down the ranking get few reads */
+    READS_MIN = 2,    /* many values are read only once */
     DROPS_AT_ONCE = 32, /* then readers get the lock */
     HOT_PLACES = 64,
     HOT_READS = SKETCH_COUNT_MAX, /* in one round. The sketch would not count further ones anyway */
@@ -115,7 +115,7 @@ static struct entry *oldest(struct plain_copies *c)
 /* Returns the link to the entry of this key, or the end of its bucket. */
 static struct entry **link_to(struct plain_copies *c, uint64_t key_hash)
 {
-    struct entry **at = &c->buckets[key_hash % COPIES_MOST];
+    struct entry **at = &c->buckets[key_hash % COPIES_MAX];
 
     while (*at != NULL && (*at)->key_hash != key_hash)
         at = &(*at)->in_bucket;
@@ -142,9 +142,9 @@ static void drop(struct plain_copies *c, struct entry *e)
 static bool has_tables(struct plain_copies *c)
 {
     if (c->buckets == NULL)
-        c->buckets = calloc(COPIES_MOST, sizeof *c->buckets);
+        c->buckets = calloc(COPIES_MAX, sizeof *c->buckets);
     if (c->reads == NULL)
-        c->reads = sketch_new(COPIES_MOST);
+        c->reads = sketch_new(COPIES_MAX);
     return c->buckets != NULL && c->reads != NULL;
 }
 
@@ -156,7 +156,7 @@ static uint64_t mixed(uint64_t key_hash)
 
 static bool has_room(const struct plain_copies *c, size_t bytes)
 {
-    return c->len < COPIES_MOST && c->bytes + bytes <= c->limit;
+    return c->len < COPIES_MAX && c->bytes + bytes <= c->limit;
 }
 
 /* The size of the new copy is not known yet. It probably resembles that of the newest one. */
@@ -171,7 +171,7 @@ static bool deserves_copy(struct plain_copies *c, uint64_t key_hash)
 {
     unsigned reads = sketch_count(c->reads, mixed(key_hash));
 
-    return reads >= READS_LEAST &&
+    return reads >= READS_MIN &&
            (has_spare_room(c) || reads > sketch_count(c->reads, mixed(oldest(c)->key_hash)));
 }
 

@@ -290,13 +290,13 @@ static void drop_expired(struct shard *s, struct found f)
  * do, or not enough memory. */
 static bool pack_step(struct store_local *local, struct shard *s, instant now)
 {
-    enum { PASSES_MOST = 64 };
+    enum { PASSES_MAX = 64 };
     LOCKED(&s->lock);
 
     s->now = now;
     if (close_holes(s))
         return true;
-    for (unsigned i = 0; i < PASSES_MOST; i++) {
+    for (unsigned i = 0; i < PASSES_MAX; i++) {
         struct found f = {.ref = packing_is_on(s) ? segment_next_to_pack(&s->log) : 0};
         const struct dictionary *with = NULL;
         struct job job;

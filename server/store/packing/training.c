@@ -395,7 +395,7 @@ static uint32_t hash_of(const struct prefix_size *p, unsigned depth)
 static double specialize(struct store *store, struct trainer *t, struct sample *sample,
                          struct dictionaries *d, double *all)
 {
-    struct prefix_size large[PREFIX_SIZES_MOST];
+    struct prefix_size large[PREFIX_SIZES_MAX];
     double saved = 0;
     unsigned len = prefix_sizes(store, plain_bytes, t->rng, clock_items(), large, all);
 

@@ -178,8 +178,8 @@ void args_refuse_words(struct args *a)
 {
     const struct tool_command *c = a->command;
 
-    if (a->count > c->most)
-        refuse(a, "%s: '%s' was not expected; see corral %s --help", c->name, LOG_STRING(a->words[c->most]),
+    if (a->count > c->max_words)
+        refuse(a, "%s: '%s' was not expected; see corral %s --help", c->name, LOG_STRING(a->words[c->max_words]),
                c->name);
     else
         refuse(a, "%s needs %s, for example: corral %s", c->name,
@@ -251,7 +251,7 @@ static bool is_data(const struct parser *p, char **at, struct match m)
 {
     const struct tool_command *c = p->args->command;
 
-    if (p->args->count != c->most - 1)
+    if (p->args->count != c->max_words - 1)
         return false;
     if (c->dashes != DASHES_IN_LAST_WORD)
         return c->dashes == DASHES_IN_PATTERN && m.option == NULL && !looks_like_option(*at);
@@ -263,7 +263,7 @@ static bool is_data(const struct parser *p, char **at, struct match m)
         return c->id == TOOL_config;
     if (!only_common_options_follow(p, at + 1))
         return false;
-    return m.option->command != TOOL_any || (at + m.len == p->end && c->least > 0 && !p->has_own_option);
+    return m.option->command != TOOL_any || (at + m.len == p->end && c->min_words > 0 && !p->has_own_option);
 }
 
 /* An option of corrald can have several values. Before the words of the command, it has only one. */
@@ -275,7 +275,7 @@ static bool is_for_nodes(const struct args *a, const char *word)
         return false;
     if (is_long(word))
         return word[2] != '\0';
-    return a->count < a->command->least ? is_long(last) && strchr(last, '=') == NULL : a->node_argc > 1;
+    return a->count < a->command->min_words ? is_long(last) && strchr(last, '=') == NULL : a->node_argc > 1;
 }
 
 /* Recognises `corral drain help` and `corral drain -h`. For `ring`, these are keys. */
@@ -292,7 +292,7 @@ static enum args_verdict take_word(struct parser *p, char *word)
 {
     struct args *a = p->args;
 
-    if (a->command->most == 0 && redis_url_is(word))
+    if (a->command->max_words == 0 && redis_url_is(word))
         return take_option(p, (struct match){.option = &tool_options[OPT_any_url], .value = word});
     a->words[a->count++] = word;
     return ARGS_RUN;
@@ -319,7 +319,7 @@ static enum args_verdict read_after_command(struct parser *p, char **at)
             at += m.len - 1;
         }
     }
-    if (verdict != ARGS_RUN || (a->count >= a->command->least && a->count <= a->command->most))
+    if (verdict != ARGS_RUN || (a->count >= a->command->min_words && a->count <= a->command->max_words))
         return verdict;
     args_refuse_words(a);
     return ARGS_WRONG;

@@ -105,7 +105,7 @@ static bool has_extras(struct side *side)
 
 void side_read_clock(struct side *side)
 {
-    int64_t most_ms = INT64_MIN;
+    int64_t max_ms = INT64_MIN;
 
     for (size_t i = 0; i < side->links_len; i++) {
         int64_t sent_ms = clock_now().ms, ahead_ms = 0;
@@ -116,10 +116,10 @@ void side_read_clock(struct side *side)
         if (time != NULL && time->elements == 2 && time->element[0]->str != NULL &&
             time->element[1]->str != NULL)
             ahead_ms = atoll(time->element[0]->str) * 1000 + atoll(time->element[1]->str) / 1000 - sent_ms;
-        most_ms = ahead_ms > most_ms ? ahead_ms : most_ms;
+        max_ms = ahead_ms > max_ms ? ahead_ms : max_ms;
         freeReplyObject(time);
     }
-    side->ahead_ms = most_ms;
+    side->ahead_ms = max_ms;
 }
 
 bool side_open(struct side *side)

@@ -9,7 +9,7 @@
 
 enum {
     /* By default, a batch grows with a large file, so that the number of passes is limited. */
-    BATCH_BYTES_LEAST = 16 << 20,
+    BATCH_BYTES_MIN = 16 << 20,
     BATCH_PART_OF_FILE = 64,
     ITEM_BYTES = 64,     /* about what the store needs for an item beside its key and value */
     RANGES = 1 << 16,    /* of hashes. A batch of changed keys consists of neighbouring ones */
@@ -187,9 +187,9 @@ static bool follow_pieces(struct section *s, const struct record *record, uint64
     return false;
 }
 
-static struct filter filter_new(uint64_t keys, uint64_t bytes_most)
+static struct filter filter_new(uint64_t keys, uint64_t bytes_max)
 {
-    uint64_t wanted = keys / 2, most = bytes_most / sizeof(uint64_t);
+    uint64_t wanted = keys / 2, most = bytes_max / sizeof(uint64_t);
     struct filter filter = {.len = 1 + (wanted < most ? wanted : most)};
 
     filter.words = must_have(calloc(filter.len, sizeof *filter.words));
@@ -237,7 +237,7 @@ static const char *find_changed(struct section *s)
     const char *why;
 
     if ((s->batch_bytes = s->file->batch_bytes) == 0)
-        s->batch_bytes = part > BATCH_BYTES_LEAST ? part : BATCH_BYTES_LEAST;
+        s->batch_bytes = part > BATCH_BYTES_MIN ? part : BATCH_BYTES_MIN;
     s->seen = filter_new(s->key_records, s->batch_bytes); /* it is freed before the first batch */
     s->changed = filter_new(s->key_records, s->batch_bytes / 4);
     why = pass(s, mark_changed);

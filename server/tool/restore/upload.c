@@ -20,7 +20,7 @@ enum {
      * key that gets OOM is sent again after pauses that double, for 2.5 s in all. */
     PAUSE_FIRST_MS = 10,
     PAUSE_LAST_MS = 1280,
-    VAIN_WAITS_MOST = 3, /* then the node is really full */
+    FAILED_WAITS_MAX = 3, /* then the node is really full */
 };
 
 /* One database of a batch. */
@@ -258,7 +258,7 @@ static void send_key(struct database *d, struct slice name, bool is_first_try)
 {
     struct exec *x = replay_exec(d->batch, d->number);
     struct key key = store_key_in(x->store, x->db, name);
-    uint8_t tags[STORE_TAGS_MOST * RECORD_TAG_BYTES];
+    uint8_t tags[STORE_TAGS_MAX * RECORD_TAG_BYTES];
     struct upload *u = d->upload;
     struct item item;
     size_t bytes;
@@ -296,7 +296,7 @@ static void send_patiently(struct database *d, const struct out *names)
 {
     struct upload *u = d->upload;
 
-    d->may_wait = u->vain_waits < VAIN_WAITS_MOST;
+    d->may_wait = u->vain_waits < FAILED_WAITS_MAX;
     send_names(d, names, !d->adds_suffix);
     for (int pause_ms = PAUSE_FIRST_MS; d->waiting.len > 0 || d->waiting.failed;) {
         struct out again = d->waiting;

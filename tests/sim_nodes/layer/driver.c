@@ -10,13 +10,13 @@ static void enter(void)
     self = world->threads;
 }
 
-int64_t driver_begin(int64_t seed, int64_t preempt_one_in, int64_t preempt_most, int64_t socket_buffer)
+int64_t driver_begin(int64_t seed, int64_t preempt_one_in, int64_t preempt_max, int64_t socket_buffer)
 {
     int fd = world_new((uint64_t)seed);
 
     world->now = US; /* sockets take the time 0 for none */
     world->preempt_one_in = (unsigned)preempt_one_in;
-    world->preempt_most = preempt_most;
+    world->preempt_max = preempt_max;
     world->socket_buffer = (size_t)socket_buffer;
     epoll = file_open(file_new(FILE_EPOLL));
     return fd;

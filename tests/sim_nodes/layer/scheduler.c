@@ -159,7 +159,7 @@ void thread_wake(const void *address, bool all)
 void thread_may_be_preempted(void)
 {
     if (world->preempt_one_in != 0 && world_random(world->preempt_one_in) == 0)
-        thread_wait(world->now + world_random(world->preempt_most >> world_random(12)));
+        thread_wait(world->now + world_random(world->preempt_max >> world_random(12)));
 }
 
 void process_end(struct process *process)

@@ -133,7 +133,7 @@ struct world {
     uint64_t seed, random, hash, switches;
     /* At one of so many calls of the system, a thread loses its processor, for at most this time. */
     unsigned preempt_one_in;
-    int64_t preempt_most;
+    int64_t preempt_max;
     size_t socket_buffer;
     struct thread *running;
     struct thread threads[THREADS];

@@ -3,7 +3,7 @@ import random
 
 from machine import sleep
 
-SETUP = {"nodes": 1, "workers": 2, "preempt_one_in": 8, "preempt_most": 0.02}
+SETUP = {"nodes": 1, "workers": 2, "preempt_one_in": 8, "preempt_max": 0.02}
 ROUNDS = 500
 
 

@@ -317,7 +317,7 @@ static void removing_a_node_moves_few_other_granules(void **state)
     static uint16_t before[GRANULES_MAX], now[GRANULES_MAX];
     static const size_t counts[] = {3, 10, 30, 100};
     /* Relative to the granules of the node that leaves. */
-    static const double others_most[] = {0.06, 0.08, 0.13, 0.45};
+    static const double others_max[] = {0.06, 0.08, 0.13, 0.45};
     struct placement_rules rules = {GRANULES_MAX, HEADROOM_DEFAULT};
 
     (void)state;
@@ -334,7 +334,7 @@ static void removing_a_node_moves_few_other_granules(void **state)
                 others += before[g] != n - 1 && before[g] != now[g];
             }
         }
-        assert_true(others <= others_most[c] * own);
+        assert_true(others <= others_max[c] * own);
     }
 }
 

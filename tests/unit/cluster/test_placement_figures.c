@@ -60,7 +60,7 @@ static double weight_of(size_t count)
 static double imbalance(size_t count, unsigned granules, const uint16_t *owners)
 {
     static unsigned has[NODES_MAX];
-    double all = weight_of(count), most = 0;
+    double all = weight_of(count), max = 0;
 
     memset(has, 0, sizeof has);
     for (unsigned g = 0; g < granules; g++)
@@ -68,10 +68,10 @@ static double imbalance(size_t count, unsigned granules, const uint16_t *owners)
     for (size_t i = 0; i < count; i++) {
         double ratio = has[i] * all / (granules * (double)nodes[i].weight);
 
-        if (ratio > most)
-            most = ratio;
+        if (ratio > max)
+            max = ratio;
     }
-    return most;
+    return max;
 }
 
 static unsigned differing(unsigned granules)
@@ -84,7 +84,7 @@ static unsigned differing(unsigned granules)
 }
 
 struct stats {
-    double most, joint_keys, joined_most, reweighed, ms;
+    double max, joint_keys, joined_max, reweighed, ms;
     int samples;
 };
 
@@ -106,12 +106,12 @@ static void measure(size_t count, unsigned granules, enum weights weights, uint6
     place(count, granules, before);
     f->ms += cpu_ms() - start;
     all = imbalance(count, granules, before);
-    f->most = all > f->most ? all : f->most;
+    f->max = all > f->max ? all : f->max;
 
     place(count + 1, granules, after);
     joint_keys = differing(granules) * weight_of(count + 1) / (granules * (double)nodes[count].weight);
     f->joint_keys += joint_keys;
-    f->joined_most = joint_keys > f->joined_most ? joint_keys : f->joined_most;
+    f->joined_max = joint_keys > f->joined_max ? joint_keys : f->joined_max;
 
     all = weight_of(count);
     was = nodes[0].weight;
@@ -147,7 +147,7 @@ static void show(const char *what, unsigned granules, size_t count, const struct
     if (getenv("PLACEMENT_NODES") != NULL)
         print_message("# %-12s %5u granules %4zu nodes: most/share %.3f  join %.2f (worst %.2f)  "
                       "weight +10%% %.2f  CPU %.2f ms\n",
-                      what, granules, count, f->most, f->joint_keys, f->joined_most, f->reweighed, f->ms);
+                      what, granules, count, f->max, f->joint_keys, f->joined_max, f->reweighed, f->ms);
 }
 
 /* With one granule for each slot, the highest share is at most 1.10, or 1.11 with different weights. A
@@ -163,8 +163,8 @@ static void with_a_granule_for_each_slot(void **state)
 
         show("alike", SLOTS, n, &alike);
         show("weights 1:2", SLOTS, n, &mixed);
-        assert_true(alike.most <= 1.10);
-        assert_true(mixed.most <= 1.11);
+        assert_true(alike.max <= 1.10);
+        assert_true(mixed.max <= 1.11);
         assert_true(alike.joint_keys <= (n <= 100 ? 1.25 : 2.1));
         assert_true(mixed.joint_keys <= (n <= 100 ? 1.30 : 2.1));
     }
@@ -185,7 +185,7 @@ static void with_fewer_granules(void **state)
             show("alike", granules[j], n, &alike);
             if (n > good_until[j])
                 continue;
-            assert_true(alike.most <= (j == 0 ? 1.056 : 1.10));
+            assert_true(alike.max <= (j == 0 ? 1.056 : 1.10));
             assert_true(alike.joint_keys <= moved[j]);
         }
     }
@@ -194,7 +194,7 @@ static void with_fewer_granules(void **state)
 /* Lets nodes join one after the other, from 3 to 100. */
 static void from_three_to_a_hundred(void **state)
 {
-    double most = 0, sum = 0, worst = 0;
+    double max = 0, sum = 0, worst = 0;
     size_t worst_at = 0;
 
     (void)state;
@@ -203,7 +203,7 @@ static void from_three_to_a_hundred(void **state)
     for (size_t n = 3; n <= 100; n++) {
         double ratio = imbalance(n, SLOTS, before), joint_keys;
 
-        most = ratio > most ? ratio : most;
+        max = ratio > max ? ratio : max;
         place(n + 1, SLOTS, after);
         joint_keys = differing(SLOTS) * (double)(n + 1) / SLOTS;
         sum += joint_keys;
@@ -215,9 +215,9 @@ static void from_three_to_a_hundred(void **state)
     }
     if (getenv("PLACEMENT_NODES") != NULL)
         print_message(
-            "# 3 to 100 by joins: most/share %.3f, a join %.3f x on average, %.2f x at worst (%zu)\n", most,
+            "# 3 to 100 by joins: most/share %.3f, a join %.3f x on average, %.2f x at worst (%zu)\n", max,
             sum / 98, worst, worst_at);
-    assert_true(most <= 1.057); /* 1.05, and a little more because quotas are rounded up */
+    assert_true(max <= 1.057); /* 1.05, and a little more because quotas are rounded up */
     assert_true(sum / 98 <= 1.25);
     assert_true(worst <= 1.5);
 }

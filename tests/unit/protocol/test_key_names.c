@@ -10,8 +10,8 @@
 
 static void test_a_list_is_read_as_it_was_written(void **state)
 {
-    static uint8_t long_name[KEY_NAME_MOST];
-    static uint8_t bytes[KEY_NAME_MOST + 100];
+    static uint8_t long_name[KEY_NAME_MAX];
+    static uint8_t bytes[KEY_NAME_MAX + 100];
     const struct slice names[] = {slice_of("a"), {0}, {long_name, sizeof long_name}, slice_of("last")};
     uint8_t *end = bytes, db;
     struct slice list, name;
@@ -42,7 +42,7 @@ static void test_incomplete_and_too_long_names_are_refused(void **state)
         assert_false(key_name_cut(&list, &db, &name));
         assert_int_equal(list.len, len);
     }
-    number_put(bytes + 1, KEY_NAME_MOST + 1, 2);
+    number_put(bytes + 1, KEY_NAME_MAX + 1, 2);
     assert_false(key_name_cut(&(struct slice){bytes, SIZE_MAX / 2}, &db, &name));
 }
 

@@ -23,7 +23,7 @@
 
 enum {
     GRANT_PART = 8, /* a grant lasts for this part of cluster-lease-ms */
-    GRANT_LEAST_MS = 16,
+    GRANT_MIN_MS = 16,
     GRANT_BYTES = 28,
     BACKS = 128, /* number of keys that are asked back at once */
     /* For so long, no keys of a granule are sent away that should go to another node. This is longer than the
@@ -257,10 +257,10 @@ static void answer_here(struct worker *w, struct question *q)
 
 void joint_call_back_here(struct worker *w)
 {
-    enum { MOST_MS = 10 };
+    enum { WAIT_MAX_MS = 10 };
     struct collecting c = {.back = {.is_noted = true, .visit = collect}, .worker = w};
     struct joint_keys *j = w->server->joint_keys;
-    int64_t until_ms = clock_ticks_ms() + MOST_MS;
+    int64_t until_ms = clock_ticks_ms() + WAIT_MAX_MS;
     bool goes_on = w->server->notes != NULL && w->routes.routes->holders[0] == ROUTE_HERE;
 
     while (goes_on) {
@@ -330,7 +330,7 @@ static uint32_t grant_ms(const struct worker *w)
 
     if (serving_is_strict(&server->serving) && serving_left_ms(&server->serving) < 2 * ms)
         ms = serving_left_ms(&server->serving) / 2; /* because this node waits a little longer */
-    return ms >= GRANT_LEAST_MS && !routes_are_void(server, &w->routes) ? (uint32_t)ms : 0;
+    return ms >= GRANT_MIN_MS && !routes_are_void(server, &w->routes) ? (uint32_t)ms : 0;
 }
 
 /* A flush holds keys back so that it gets its turn. But the joint node returns none while a script runs

@@ -143,7 +143,7 @@ void joint_report_lost(struct worker *w);
 /* ---- joint_script.c ---- */
 
 /* Returns true if this worker has just begun to connect to some node. */
-bool joint_is_connecting(struct worker *w, int64_t most_ms);
+bool joint_is_connecting(struct worker *w, int64_t max_ms);
 /* Returns false while this worker connects to some node, or one of its links is about to be replaced. */
 bool joint_has_links(struct worker *w);
 bool joint_has_time(const struct exec *x);

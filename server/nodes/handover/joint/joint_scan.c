@@ -73,7 +73,7 @@ static uint64_t scan_both(struct exec *x, uint64_t cursor, struct key_listing *l
     next = key_scan(x, cursor, list);
     if (joint_keys_sizes(j).away == 0)
         return next;
-    return joint_keys_scan_away(j, x->db, cursor, next, KEY_SCAN_MOST, collect, &c);
+    return joint_keys_scan_away(j, x->db, cursor, next, KEY_SCAN_MAX, collect, &c);
 }
 
 /* A key that comes back meanwhile may be in neither list. Then the call is repeated while no key can move.

@@ -210,7 +210,7 @@ bool joint_keeps_declared(struct exec *x, const struct command *c, const struct 
 
 /* Returns true if this worker has been connecting to some node for less than this time, and has not failed
  * yet. A script cannot wait for that while it runs. */
-bool joint_is_connecting(struct worker *w, int64_t most_ms)
+bool joint_is_connecting(struct worker *w, int64_t max_ms)
 {
     const struct routes *r = w->routes.routes;
     bool some = false;
@@ -220,7 +220,7 @@ bool joint_is_connecting(struct worker *w, int64_t most_ms)
             i != r->self && r->view->members[i].state != VIEW_FAILED ? links_to(w->links, i) : NULL;
 
         some |= l != NULL && l->state != LINK_UP && l->down_since_ms == 0 &&
-                since(w->steady, l->connects).ms < most_ms;
+                since(w->steady, l->connects).ms < max_ms;
     }
     return some;
 }

@@ -25,7 +25,7 @@ enum {
     LOOKED_THROUGH = 256,      /* number of guests that are checked in each turn */
     IDLE_MS = 1000,            /* a key goes home when no joint request has needed it for this time */
     IDLE_BYTES = 4096,         /* a large key stays for one more second for each of these bytes */
-    IDLE_MOST_MS = 600 * 1000, /* no key stays longer than this without being needed */
+    IDLE_MAX_MS = 600 * 1000, /* no key stays longer than this without being needed */
     /* While the node is full, an unevictable key stays only about as long as its move takes. */
     FULL_IDLE_MS = 50,
     FULL_BYTES_PER_MS = 128 * 1024,
@@ -123,7 +123,7 @@ static bool is_idle(struct worker *w, const struct key *key, instant needed, boo
         ms = FULL_IDLE_MS + (int64_t)peek.len / FULL_BYTES_PER_MS;
     else if (exists)
         ms += (int64_t)peek.len / IDLE_BYTES * 1000;
-    return !is_before(w->steady, after(needed, (span){ms < IDLE_MOST_MS ? ms : IDLE_MOST_MS}));
+    return !is_before(w->steady, after(needed, (span){ms < IDLE_MAX_MS ? ms : IDLE_MAX_MS}));
 }
 
 /* Tells a node which of its keys the joint node does not need any more. That node then takes them back. */

@@ -11,7 +11,7 @@ enum {
     PATTERNS = 16,    /* BullMQ has about eight keys for each job */
     SIGHTINGS = 256,  /* see struct sighting */
     STEP_MAX = 8,     /* a loop may skip some elements, such as scores */
-    STREAK_LEAST = 3, /* a shorter streak may be chance */
+    STREAK_MIN = 3, /* a shorter streak may be chance */
     /* After so many searches for new patterns, only some bursts of keys are searched. */
     FREE_SEARCHES = 128,
     BURST = 32,
@@ -368,7 +368,7 @@ uint32_t key_predictor_streak(const struct key_predictor *p)
 {
     const struct pattern *t = p->model != NULL ? p->model->current : NULL;
 
-    return t != NULL && t->streak >= STREAK_LEAST && t->position < p->len ? t->streak : 0;
+    return t != NULL && t->streak >= STREAK_MIN && t->position < p->len ? t->streak : 0;
 }
 
 void key_predictor_each(const struct key_predictor *p, bool (*visit)(void *arg, struct slice name), void *arg)

@@ -11,8 +11,8 @@
 #include "server/store/eviction/overdraft.h"
 
 enum {
-    BATCH_LEAST = 8,
-    BATCH_MOST = 1024,
+    BATCH_MIN = 8,
+    BATCH_MAX = 1024,
     SLOW_MS = 40,            /* how much longer than the quickest one a batch may take */
     RESERVE_BYTES = 2 << 20, /* rule 3 */
     LUA_MEMORY_PART = 2,     /* the lists may need this part of lua-memory-limit */
@@ -36,7 +36,7 @@ void read_ahead_start(struct read_ahead *a, const struct exec *x, const struct r
     if (a->is_on || !has_predictor(a, x))
         return;
     a->is_on = true;
-    a->batch_max = BATCH_MOST;
+    a->batch_max = BATCH_MAX;
     a->quickest_ms = INT64_MAX;
     key_predictor_add_words(a->predictor, script->argv + FIRST_KEY, script->argc - FIRST_KEY);
 }
@@ -224,5 +224,5 @@ void read_ahead_adapt(struct read_ahead *a, int64_t waited_ms, uint64_t arrived)
         most = arrived / 2;
     else
         most = 2 * (arrived < a->guessed ? arrived : a->batch_max);
-    a->batch_max = most < BATCH_LEAST ? BATCH_LEAST : most > BATCH_MOST ? BATCH_MOST : (uint32_t)most;
+    a->batch_max = most < BATCH_MIN ? BATCH_MIN : most > BATCH_MAX ? BATCH_MAX : (uint32_t)most;
 }

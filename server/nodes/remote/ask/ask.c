@@ -13,7 +13,7 @@
 #include "server/nodes/remote/link/link.h"
 
 /* The pause before a question is sent again doubles with each attempt. New routes end it. */
-enum { PAUSE_FIRST_MS = 5, PAUSE_MOST_MS = 100 };
+enum { PAUSE_FIRST_MS = 5, PAUSE_MAX_MS = 100 };
 
 struct ask *ask_new(struct session *s, instant deadline, void (*changed)(struct ask *ask))
 {
@@ -111,7 +111,7 @@ void ask_later(struct ask *a, instant steady)
 
     if (a->tries < UINT16_MAX)
         a->tries++;
-    a->look = after(steady, (span){ms < PAUSE_MOST_MS ? ms : PAUSE_MOST_MS});
+    a->look = after(steady, (span){ms < PAUSE_MAX_MS ? ms : PAUSE_MAX_MS});
 }
 
 bool ask_all_nodes_stop(const struct exec *x)

@@ -21,7 +21,7 @@
 #include "server/nodes/remote/link/link_now.h"
 
 enum {
-    LEAST_MS = 16, /* a shorter loan is not worth asking for it */
+    LOAN_MIN_MS = 16, /* a shorter loan is not worth asking for it */
     LOOK_MS = 5,   /* between two checks of loans that another request has called in */
 };
 
@@ -91,7 +91,7 @@ static int64_t may_lend_ms(struct worker *w, const struct key *key, struct slice
         ((modes & SERVER_ORIGINS) && hooks.has_origin(&w->exec, name)) || blocked_pops_may_fill(server, key))
         return 0;
     ms = least(ms, least(serving_left_ms(&server->serving), keeps_ms(w, key)));
-    return ms >= LEAST_MS && !routes_are_void(server, &w->routes) ? ms : 0;
+    return ms >= LOAN_MIN_MS && !routes_are_void(server, &w->routes) ? ms : 0;
 }
 
 static enum loans_answer lend(struct worker *w, const struct key *key, struct slice name, struct loan *loan,

@@ -40,7 +40,7 @@ struct near {
         *next; /* the request for which this time is still correct; NULL: it was not read yet */
 };
 
-static unsigned most(const struct worker *w)
+static unsigned max_copies(const struct worker *w)
 {
     return (unsigned)option_live(w->exec.options, near_copies);
 }
@@ -147,7 +147,7 @@ static enum heat count_read(const struct worker *w, uint64_t mark)
 
 static bool wants_loan(const struct worker *w, uint64_t mark, enum heat heat)
 {
-    return heat != HEAT_COLD && borrowed_wants(w->server->borrowed, mark, most(w), heat == HEAT_HOT);
+    return heat != HEAT_COLD && borrowed_wants(w->server->borrowed, mark, max_copies(w), heat == HEAT_HOT);
 }
 
 struct asking {
@@ -188,7 +188,7 @@ static void ask_for(struct worker *w, const struct session *s, uint16_t holder, 
         return;
     *a = (struct asking){.worker = w};
     clock_sample_now(&a->answer.sent);
-    a->answer.ticket = borrowed_ask(b, key, most(w), heat == HEAT_HOT, &a->answer.renews);
+    a->answer.ticket = borrowed_ask(b, key, max_copies(w), heat == HEAT_HOT, &a->answer.renews);
     if (a->answer.ticket == 0) {
         free(a);
         return;
@@ -240,13 +240,13 @@ static uint64_t ticket_of(struct worker *w, const struct entry *e, uint64_t key)
 {
     struct near *n = w->links->near;
 
-    if (!borrowed_may_have(w->server->borrowed, key, most(w))) /* as for most keys */
+    if (!borrowed_may_have(w->server->borrowed, key, max_copies(w))) /* as for most keys */
         return 0;
     if (n->next == NULL) {
         clock_sample_now(&n->now);
         n->next = e;
     }
-    return borrowed_ticket(w->server->borrowed, key, most(w), &n->now);
+    return borrowed_ticket(w->server->borrowed, key, max_copies(w), &n->now);
 }
 
 struct slice near_find(struct exec *x, const struct entry *e, const struct key *key, uint16_t holder,
@@ -258,7 +258,7 @@ struct slice near_find(struct exec *x, const struct entry *e, const struct key *
     struct slice reply = {0};
     enum heat heat;
 
-    if (most(w) == 0 || !lasts(s, e->command, &e->request) || near_of(w) == NULL)
+    if (max_copies(w) == 0 || !lasts(s, e->command, &e->request) || near_of(w) == NULL)
         return reply;
     heat = is_counted(w, 1) ? count_read(w, mark) : HEAT_COLD;
     if ((ticket = ticket_of(w, e, mark)) != 0 && identify(w, s, e->command, &e->request, &read->id)) {
@@ -363,7 +363,7 @@ static bool count_part(struct part *p, bool counts)
     for (struct part_key *k = p->keys; k < p->keys + p->len; k++) {
         k->heat = counts ? count_read(w, k->mark) : HEAT_COLD;
         is_worth = is_worth && k->name.len <= REQUEST_MAX &&
-                   (k->heat != HEAT_COLD || borrowed_may_have(w->server->borrowed, k->mark, most(w)));
+                   (k->heat != HEAT_COLD || borrowed_may_have(w->server->borrowed, k->mark, max_copies(w)));
     }
     return is_worth;
 }
@@ -379,7 +379,7 @@ static uint64_t find_tickets(struct part *p)
 
     clock_sample_now(&now);
     for (struct part_key *k = p->keys; k < p->keys + p->len; k++) {
-        k->ticket = borrowed_ticket(w->server->borrowed, k->mark, most(w), &now);
+        k->ticket = borrowed_ticket(w->server->borrowed, k->mark, max_copies(w), &now);
         has_all &= k->ticket != 0;
         sum += k->ticket;
     }
@@ -431,7 +431,7 @@ static void renew_part(const struct part *p, uint16_t holder)
 static bool may_use_copies(const struct exec *x, const struct command *c, const struct request *rq)
 {
     return (c->asks == ASK_HOLDERS_LIST || c->asks == ASK_HOLDERS_HITS) && x->asked == NULL && rq->argc > 1 &&
-           rq->argc - 1 <= PART_KEYS_MAX && most(x->worker) > 0 && lasts(x->session, c, rq) &&
+           rq->argc - 1 <= PART_KEYS_MAX && max_copies(x->worker) > 0 && lasts(x->session, c, rq) &&
            !(atomic_load_explicit(&x->server->modes, memory_order_relaxed) & SERVER_MONITORED);
 }
 
@@ -448,7 +448,7 @@ struct slice near_find_part(struct exec *x, const struct command *c, const struc
     if (!may_use_copies(x, c, rq) || (n = near_of(w)) == NULL)
         return none;
     if (!(counts = is_counted(w, rq->argc - 1)) &&
-        !borrowed_may_have(x->server->borrowed, mark_of(store_key_in(x->store, x->db, rq->argv[1])), most(w)))
+        !borrowed_may_have(x->server->borrowed, mark_of(store_key_in(x->store, x->db, rq->argv[1])), max_copies(w)))
         return none;
     read_part(&p, x, c, rq);
     if (!count_part(&p, counts))

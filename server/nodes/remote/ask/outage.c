@@ -123,24 +123,24 @@ bool outage_allows_attempt(const struct exec *x, enum outage outage, uint16_t no
             !wait_budget_is_charged(x));
 }
 
-static int64_t silence_most_ms(const struct exec *x)
+static int64_t silence_max_ms(const struct exec *x)
 {
     int64_t ms = option_live(x->options, cluster_hold_ms);
 
-    return ms > LINK_SILENCE_LEAST_MS ? ms : LINK_SILENCE_LEAST_MS;
+    return ms > LINK_SILENCE_MIN_MS ? ms : LINK_SILENCE_MIN_MS;
 }
 
-/* Returns how much of `most_ms` is left for this attempt. The reads of a pipeline share that time. */
-static int64_t time_left_ms(const struct exec *x, instant deadline, bool writes, int64_t most_ms)
+/* Returns how much of `max_ms` is left for this attempt. The reads of a pipeline share that time. */
+static int64_t time_left_ms(const struct exec *x, instant deadline, bool writes, int64_t max_ms)
 {
     instant began = ask_wait_began(x->options, deadline);
-    int64_t ms = most_ms - since(x->steady, began).ms;
+    int64_t ms = max_ms - since(x->steady, began).ms;
 
     if (!writes && x->asked == NULL && wait_budget_is_charged(x)) {
-        ms = since(wait_budget_end(x, began, (span){most_ms}), x->steady).ms;
+        ms = since(wait_budget_end(x, began, (span){max_ms}), x->steady).ms;
         ms = ms > 0 ? ms : LAST_TRY_MS;
     }
-    return ms > 0 && ms < most_ms ? ms : most_ms;
+    return ms > 0 && ms < max_ms ? ms : max_ms;
 }
 
 /* All attempts over bad links and detours share the time. A read spends half of it on the direct link, so
@@ -149,7 +149,7 @@ static int64_t time_left_ms(const struct exec *x, instant deadline, bool writes,
 void outage_limit_call(const struct exec *x, const struct ask *a, uint16_t node, bool writes,
                        instant deadline, struct call_options *o)
 {
-    int64_t most_ms = silence_most_ms(x), ms = most_ms;
+    int64_t max_ms = silence_max_ms(x), ms = max_ms;
     const struct link *l = links_to(x->worker->links, node);
     bool is_bad = a->through || link_is_bad(l);
     bool follows_detour = a->tries > 0 && a->node != node && a->version == x->worker->routes.routes->version;
@@ -157,9 +157,9 @@ void outage_limit_call(const struct exec *x, const struct ask *a, uint16_t node,
     if (writes && a->end == CALL_REFUSED && !is_bad && !has_poor_path(x, l))
         return;
     if (is_bad || follows_detour || has_poor_path(x, l))
-        ms = time_left_ms(x, deadline, writes, most_ms);
-    if (!is_bad && !writes && ms > most_ms / 2)
-        ms = most_ms / 2;
+        ms = time_left_ms(x, deadline, writes, max_ms);
+    if (!is_bad && !writes && ms > max_ms / 2)
+        ms = max_ms / 2;
     o->silence_ms = (uint32_t)ms;
     if (writes) {
         o->doubt_ms = o->doubt_ms != 0 && o->doubt_ms < ms ? o->doubt_ms : (uint32_t)ms;
@@ -171,5 +171,5 @@ void outage_limit_call(const struct exec *x, const struct ask *a, uint16_t node,
 uint32_t outage_silence_in_script(const struct exec *x, uint16_t node)
 {
     return link_is_bad(links_find(x->worker->links, node)) ? 2 * CONTROL_PING_MS
-                                                           : (uint32_t)(silence_most_ms(x) / 2);
+                                                           : (uint32_t)(silence_max_ms(x) / 2);
 }

@@ -47,13 +47,13 @@ static bool scanned_by(const struct exec *x, const struct gather *g, struct slic
 static size_t count_keys(const struct exec *x, const struct gather *g, struct slice own, uint16_t *end,
                          uint64_t *cursor)
 {
-    enum { MOST = 10000 }; /* as many as one node lists */
+    enum { LISTED_KEYS_MAX = 10000 }; /* as many as one node lists */
     const struct view *view = x->worker->routes.routes->view;
     struct scanned s = {.at = 0};
     size_t keys = 0;
 
     *end = 0;
-    for (uint16_t i = 0; i < view->member_count && s.at == 0 && keys < MOST; i++) {
+    for (uint16_t i = 0; i < view->member_count && s.at == 0 && keys < LISTED_KEYS_MAX; i++) {
         if (view->members[i].state == VIEW_FAILED)
             continue;
         if (!scanned_by(x, g, own, i, &s))

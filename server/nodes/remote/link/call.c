@@ -16,10 +16,10 @@
 
 /* The low bits of a call's id are the number of its slot. A slot stays reserved while an answer can arrive
  * (rule 7 of link.h). The high bits count its uses, because a PARKED may come just after the answer. */
-enum { CALLS_CHUNK = 64, SLOT_BITS = 20, SLOTS_MOST = 1 << SLOT_BITS };
+enum { CALLS_CHUNK = 64, SLOT_BITS = 20, SLOTS_MAX = 1 << SLOT_BITS };
 
 /* A link with so many abandoned calls is replaced, which frees their slots. */
-enum { ABANDONED_MOST = 1 << 16 };
+enum { ABANDONED_MAX = 1 << 16 };
 
 enum {
     LOOK_MS = 100,      /* between two checks whether a busy node still lives */
@@ -38,7 +38,7 @@ static bool more_slots(struct links *links)
     uint32_t chunks = links->slots_len / CALLS_CHUNK;
     struct call **slots, *chunk;
 
-    if (links->slots_len + CALLS_CHUNK >= SLOTS_MOST /* the last slot would get the id PEER_NO_CALL */ ||
+    if (links->slots_len + CALLS_CHUNK >= SLOTS_MAX /* the last slot would get the id PEER_NO_CALL */ ||
         (slots = realloc(links->slots, (chunks + 1) * sizeof(*slots))) == NULL)
         return false;
     links->slots = slots;
@@ -71,7 +71,7 @@ static uint32_t next_id(uint32_t id)
 {
     enum { FEW_GENERATIONS = 4 };
 
-    return (id + SLOTS_MOST) & (wraps_early ? FEW_GENERATIONS * SLOTS_MOST - 1 : UINT32_MAX);
+    return (id + SLOTS_MAX) & (wraps_early ? FEW_GENERATIONS * SLOTS_MAX - 1 : UINT32_MAX);
 }
 
 static void recycle_slot(struct links *links, struct call *c)
@@ -92,7 +92,7 @@ static void free_slot(struct links *links, struct call *c)
 
 static struct call *find(struct link *l, uint32_t id)
 {
-    uint32_t slot = id & (SLOTS_MOST - 1);
+    uint32_t slot = id & (SLOTS_MAX - 1);
     struct call *c;
 
     if (slot >= l->links->slots_len)
@@ -586,7 +586,7 @@ void calls_expire(struct link *l)
         }
         expire(l, c, now);
     }
-    if (l->abandoned_len >= ABANDONED_MOST)
+    if (l->abandoned_len >= ABANDONED_MAX)
         replace_link(l);
     ring_at(l, nearest);
 }
@@ -659,9 +659,9 @@ static bool make_room(const struct links *links, struct link *l, size_t more, co
 {
     const struct options *o = links->worker->exec.options;
     size_t pending = out_pending(&l->out), most = option_live(o, cluster_link_buffer);
-    uint32_t calls_most = (uint32_t)option_live(o, cluster_calls_max);
+    uint32_t calls_max = (uint32_t)option_live(o, cluster_calls_max);
 
-    if (moves_keys(call) ? links->calls - links->ended_len >= 2 * calls_most : links->calls >= calls_most)
+    if (moves_keys(call) ? links->calls - links->ended_len >= 2 * calls_max : links->calls >= calls_max)
         return false;
     if (pending <= most)
         l->overfilled = 0;

@@ -119,9 +119,9 @@ static bool receive_some(struct link *l)
     }
 }
 
-bool link_answers_now(struct link *l, const struct call *call, int64_t most_ms)
+bool link_answers_now(struct link *l, const struct call *call, int64_t max_ms)
 {
-    int64_t until = clock_ticks_ms() + most_ms, left = most_ms;
+    int64_t until = clock_ticks_ms() + max_ms, left = max_ms;
     uint32_t id = call->id;
     bool is = false;
 

@@ -11,7 +11,7 @@
 
 /* Returns true if the call was answered in this time; its `done` was then called. Otherwise the call goes on.
  * The `silence_ms` of the call may end the wait earlier. */
-bool link_answers_now(struct link *link, const struct call *call, int64_t most_ms);
+bool link_answers_now(struct link *link, const struct call *call, int64_t max_ms);
 /* Returns the bytes that were kept, and their number. The caller frees them, and handles them before all
  * bytes that arrive later. */
 uint8_t *link_take_kept(struct link *link, size_t *len);

@@ -35,7 +35,7 @@ const struct link_path *link_path_look(struct link *l, instant now)
     p->looked = now;
     pings = control_ping(w->server->control, &l->node);
     p->unanswered_ms = pings.unanswered_ms;
-    if (pings.is_lossy || (pings.round_trip_ms > hold_ms && pings.round_trip_ms > LINK_SILENCE_LEAST_MS) ||
+    if (pings.is_lossy || (pings.round_trip_ms > hold_ms && pings.round_trip_ms > LINK_SILENCE_MIN_MS) ||
         has_timed_out(l))
         p->poor_until = after(now, (span){STAYS_POOR_MS});
     return p;

@@ -12,7 +12,7 @@
 struct link;
 
 /* A shorter silence is normal, because TCP sends a lost packet again only then. */
-enum { LINK_SILENCE_LEAST_MS = 200 };
+enum { LINK_SILENCE_MIN_MS = 200 };
 
 struct link_path {
     instant looked, poor_until;

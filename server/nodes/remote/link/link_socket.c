@@ -9,7 +9,7 @@
 
 enum {
     LOOK_MS = 100,        /* a machine that lives acknowledges data within this time */
-    LOST_LEAST_MS = 1000, /* a lost packet is normal, and TCP sends it again */
+    LOST_MIN_MS = 1000, /* a lost packet is normal, and TCP sends it again */
 };
 
 static socklen_t address_of_member(const struct view_member *m, struct sockaddr_storage *to)
@@ -34,7 +34,7 @@ static socklen_t address_of_member(const struct view_member *m, struct sockaddr_
  * try to send it for a quarter of an hour, even after the link was closed. */
 static void forget_in_time(struct link *l, int64_t most)
 {
-    unsigned ms = (unsigned)(most > LOST_LEAST_MS ? most : LOST_LEAST_MS);
+    unsigned ms = (unsigned)(most > LOST_MIN_MS ? most : LOST_MIN_MS);
 
     setsockopt(l->fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &ms, sizeof ms);
 }

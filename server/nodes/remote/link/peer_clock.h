@@ -28,7 +28,7 @@ enum {
 struct peer_clock {
     uint32_t ahead; /* compared with the steady clock of this node, in milliseconds that wrap around */
     instant heard;
-    uint32_t ahead_most; /* like `ahead`, but the upper limit (rule 3) */
+    uint32_t ahead_max; /* like `ahead`, but the upper limit (rule 3) */
     instant asked;       /* when the question was sent that has shown this limit; ms 0: there is none */
 };
 
@@ -50,13 +50,13 @@ static inline void peer_clock_heard(struct peer_clock *c, uint32_t shows, instan
 static inline span peer_clock_answered(struct peer_clock *c, uint32_t shows, instant asked, instant steady)
 {
     uint32_t ahead = shows - (uint32_t)asked.ms;
-    int64_t ms = (int32_t)(ahead - c->ahead_most) - since(steady, c->asked).ms / PEER_CLOCK_DRIFT;
+    int64_t ms = (int32_t)(ahead - c->ahead_max) - since(steady, c->asked).ms / PEER_CLOCK_DRIFT;
 
     /* If the answer seems to come from the future, this node's clock has stopped for a while, for example
      * because its machine slept. The old limit is wrong then. The one millisecond is for rounding. */
     if (c->asked.ms != 0 && ms > 0 && ms <= since(steady, asked).ms + 1)
         return (span){ms - 1};
-    c->ahead_most = ahead;
+    c->ahead_max = ahead;
     c->asked = asked;
     return (span){0};
 }

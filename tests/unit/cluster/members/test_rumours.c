@@ -72,9 +72,9 @@ static void a_packet_has_each_rumour_once(void **state)
 static void each_accuser_shortens_a_suspicion(void **state)
 {
     (void)state;
-    assert_int_equal(suspicion_least_us(4, 3, 250000), 1000000);
-    assert_int_equal(suspicion_least_us(4, 10, 250000), 1000000);
-    assert_int_equal(suspicion_least_us(4, 1000, 250000), 3000000);
+    assert_int_equal(suspicion_min_us(4, 3, 250000), 1000000);
+    assert_int_equal(suspicion_min_us(4, 10, 250000), 1000000);
+    assert_int_equal(suspicion_min_us(4, 1000, 250000), 3000000);
     assert_int_equal(suspicion_span_us(1000, 6000, 0, 2), 6000);
     assert_in_range(suspicion_span_us(1000, 6000, 1, 2), 2800, 2900);
     assert_int_equal(suspicion_span_us(1000, 6000, 2, 2), 1000);

@@ -125,11 +125,11 @@ static bool all_see(unsigned count)
     return true;
 }
 
-static int64_t until_all_see(unsigned count, int64_t most_us)
+static int64_t until_all_see(unsigned count, int64_t max_us)
 {
     int64_t start_us = wall_us();
 
-    while (!all_see(count) && wall_us() - start_us < most_us)
+    while (!all_see(count) && wall_us() - start_us < max_us)
         turn_all();
     return all_see(count) ? wall_us() - start_us : -1;
 }

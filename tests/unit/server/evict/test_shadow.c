@@ -135,7 +135,7 @@ static const struct {
 enum { SAID = sizeof(said) / sizeof(said[0]) };
 
 /* Returns how many hit ratios are wrong by more than the reported error. */
-static unsigned count_wrong(const struct trace *t, uint64_t capacity, const double exact[SAID], double most)
+static unsigned count_wrong(const struct trace *t, uint64_t capacity, const double exact[SAID], double max)
 {
     struct shadow_kind kinds[SAID];
     unsigned wrong = 0;
@@ -155,7 +155,7 @@ static unsigned count_wrong(const struct trace *t, uint64_t capacity, const doub
         print_message("%-6s x%-3g R=1/%-2.0f said %.4f +- %.4f, is %.4f\n", said[k].policy, said[k].scale,
                       1 / shadows_rate(all), f.hit_ratio, f.error, exact[k]);
         assert_true(shadows_rate(all) < 1 && f.error > 0 && f.error < .05);
-        assert_true(fabs(f.hit_ratio - exact[k]) < most);
+        assert_true(fabs(f.hit_ratio - exact[k]) < max);
         wrong += fabs(f.hit_ratio - exact[k]) > f.error;
     }
     replay_free(&real);
@@ -173,7 +173,7 @@ static void estimates_are_within_their_error(void **state)
         const char *name;
         enum trace_format format;
         uint64_t capacity;
-        double most; /* highest acceptable error of a hit ratio */
+        double max; /* highest acceptable error of a hit ratio */
         bool counts;
     } cells[] = {{"scarab_recs.txt.zst", TRACE_KEYS, 25836, .015, true},
                  {"arc_oltp.txt.zst", TRACE_KEYS, 18688, .015, true},
@@ -191,7 +191,7 @@ static void estimates_are_within_their_error(void **state)
                                              (uint64_t)((double)cells[c].capacity * said[k].scale), false);
         for (unsigned sample = 1; sample <= SAMPLES; sample++) {
             salt = sample * UINT64_C(1000003);
-            unsigned here = count_wrong(t, cells[c].capacity, exact, cells[c].most);
+            unsigned here = count_wrong(t, cells[c].capacity, exact, cells[c].max);
             wrong += cells[c].counts ? here : 0;
             all += cells[c].counts ? (unsigned)SAID : 0;
         }

@@ -128,7 +128,7 @@ static void open_drops_are_limited(void **state)
     (void)state;
     while (drop_by(who, "a:") != 0)
         who++;
-    assert_int_equal(who, GROUPS_MOST + 1);
+    assert_int_equal(who, GROUPS_PER_DROP_MAX + 1);
     while (--who > 0) {
         assert_true(is_open("a:1"));
         groups_settle(groups, who);
@@ -189,7 +189,7 @@ static void a_drop_that_is_kept_for_an_hour_does_not_delay_later_ones(void **sta
     (void)state;
     groups_drop(groups, &(struct group_drop){.names = &first, .len = 1, .begun_by = ANNA, .keep = {3600000}});
     groups_drop(groups, &(struct group_drop){.names = &failed, .len = 1, .begun_by = BERT, .keep = {6000}});
-    for (unsigned n = 0; n < 3 * GROUPS_MOST; n++) {
+    for (unsigned n = 0; n < 3 * GROUPS_PER_DROP_MAX; n++) {
         assert_int_not_equal(drop_numbered(n, false, (instant){0}), 0);
         if (n % 1000 == 0)
             forget_up_to(UINT64_MAX, (instant){6000});

@@ -25,10 +25,10 @@ static void a_client_that_reads_slowly_is_held_back(void **state)
     size_t untaken = 200 * MIB;
 
     (void)state;
-    assert_int_equal(backlog_most(&b, 256 * MIB), 8 * MIB);
+    assert_int_equal(backlog_allowed(&b, 256 * MIB), 8 * MIB);
     for (int64_t now = 1000; now < 100000; now += BACKLOG_LOOK_MS)
         assert_false(backlog_read_on(&b, untaken--, 256 * MIB, false, now));
-    assert_int_equal(backlog_most(&b, 256 * MIB), 8 * MIB);
+    assert_int_equal(backlog_allowed(&b, 256 * MIB), 8 * MIB);
 }
 
 static void the_requests_of_a_client_that_only_writes_are_read(void **state)
@@ -39,17 +39,17 @@ static void the_requests_of_a_client_that_only_writes_are_read(void **state)
 
     (void)state;
     for (unsigned i = 0; i < sizeof most / sizeof *most; i++) {
-        now = read_on_at(&b, backlog_most(&b, 256 * MIB), 256 * MIB, false, now);
-        assert_int_equal(backlog_most(&b, 256 * MIB), most[i]);
+        now = read_on_at(&b, backlog_allowed(&b, 256 * MIB), 256 * MIB, false, now);
+        assert_int_equal(backlog_allowed(&b, 256 * MIB), most[i]);
     }
     assert_true(now - 1000 <= 10 * BACKLOG_LOOK_MS);
     /* With the next step, the node may close the connection. */
     now = read_on_at(&b, 224 * MIB, 256 * MIB, false, now);
     assert_int_equal(now - 1000, BACKLOG_LAST_MS);
-    assert_int_equal(backlog_most(&b, 256 * MIB), 256 * MIB);
+    assert_int_equal(backlog_allowed(&b, 256 * MIB), 256 * MIB);
     /* The client begins to read. */
     assert_false(backlog_read_on(&b, 224 * MIB - 1, 256 * MIB, false, now));
-    assert_int_equal(backlog_most(&b, 256 * MIB), 8 * MIB);
+    assert_int_equal(backlog_allowed(&b, 256 * MIB), 8 * MIB);
 }
 
 static void with_little_memory_a_client_waits_longer(void **state)
@@ -58,7 +58,7 @@ static void with_little_memory_a_client_waits_longer(void **state)
 
     (void)state;
     assert_int_equal(read_on_at(&b, 8 * MIB, 256 * MIB, true, 1000), 1000 + BACKLOG_LAST_MS);
-    assert_int_equal(backlog_most(&b, 256 * MIB), 16 * MIB);
+    assert_int_equal(backlog_allowed(&b, 256 * MIB), 16 * MIB);
 }
 
 static void a_small_limit_is_respected(void **state)
@@ -67,13 +67,13 @@ static void a_small_limit_is_respected(void **state)
     int64_t now = 1000;
 
     (void)state;
-    assert_int_equal(backlog_most(&b, MIB), MIB / 2);
+    assert_int_equal(backlog_allowed(&b, MIB), MIB / 2);
     now = read_on_at(&b, MIB / 2, MIB, false, now);
-    assert_int_equal(backlog_most(&b, MIB), MIB / 8 * 7);
+    assert_int_equal(backlog_allowed(&b, MIB), MIB / 8 * 7);
     read_on_at(&b, MIB / 2, MIB, false, now);
-    assert_int_equal(backlog_most(&b, MIB), MIB);
+    assert_int_equal(backlog_allowed(&b, MIB), MIB);
     /* CONFIG SET has lowered the limit in the meantime. */
-    assert_int_equal(backlog_most(&b, MIB / 4), MIB / 4);
+    assert_int_equal(backlog_allowed(&b, MIB / 4), MIB / 4);
 }
 
 int main(void)

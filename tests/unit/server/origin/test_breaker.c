@@ -161,9 +161,9 @@ static void back_off_has_full_jitter_below_a_doubling_ceiling(void **state)
 static void the_longest_sum_of_pauses_is_known(void **state)
 {
     (void)state;
-    assert_int_equal(backoff_most_ms(0, 50, 1000), 0);
-    assert_int_equal(backoff_most_ms(3, 50, 1000), 50 + 100 + 200);
-    assert_int_equal(backoff_most_ms(7, 50, 1000), 50 + 100 + 200 + 400 + 800 + 1000 + 1000);
+    assert_int_equal(backoff_max_ms(0, 50, 1000), 0);
+    assert_int_equal(backoff_max_ms(3, 50, 1000), 50 + 100 + 200);
+    assert_int_equal(backoff_max_ms(7, 50, 1000), 50 + 100 + 200 + 400 + 800 + 1000 + 1000);
 }
 
 int main(void)

@@ -9,7 +9,7 @@
 
 static void requests_begin_in_their_order_up_to_the_limit(void **state)
 {
-    struct bulkhead b = {.most = 2};
+    struct bulkhead b = {.max = 2};
     struct in_line jobs[4] = {0};
 
     (void)state;
@@ -34,7 +34,7 @@ static void requests_begin_in_their_order_up_to_the_limit(void **state)
 
 static void a_request_that_waits_too_long_is_removed(void **state)
 {
-    struct bulkhead b = {.most = 1};
+    struct bulkhead b = {.max = 1};
     struct in_line jobs[5] = {0};
 
     (void)state;
@@ -59,7 +59,7 @@ static void a_request_that_waits_too_long_is_removed(void **state)
 
 static void readers_and_patient_requests_alternate(void **state)
 {
-    struct bulkhead b = {.most = 100};
+    struct bulkhead b = {.max = 100};
     struct in_line readers[3] = {0}, writes[4] = {0};
 
     (void)state;

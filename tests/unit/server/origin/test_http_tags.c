@@ -72,7 +72,7 @@ static void up_to_64_tags_are_read(void **state)
     char name[16];
 
     (void)state;
-    for (int i = 0; i <= STORE_TAGS_MOST; i++) {
+    for (int i = 0; i <= STORE_TAGS_MAX; i++) {
         assert_false(t.unclear);
         snprintf(name, sizeof name, "\"%d\"", i);
         http_tags_read_strings(&t, slice_of(name));

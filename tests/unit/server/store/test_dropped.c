@@ -487,7 +487,7 @@ static void name_lengths(struct slice *names, unsigned n)
 /* A drop notes either all of its groups or none. */
 static void groups_are_dropped_together(void **state)
 {
-    enum { LIMIT = GROUPS_LENGTHS_MOST };
+    enum { LIMIT = GROUPS_LENGTHS_MAX };
     struct rig *r = rig_new("adaptive", 1);
     struct slice names[GROUPS_LENGTHS_NOTED + 1];
     const struct group_drop most = {.kind = GROUP_PREFIX, .names = names, .len = LIMIT};

@@ -155,7 +155,7 @@ static enum store_room room_for(struct rig *r, const char *kind, unsigned writes
 static void workers_and_memory_choose_the_shards(void **state)
 {
     static const struct {
-        unsigned mb, workers, shards, most_gb;
+        unsigned mb, workers, shards, max_gb;
     } rows[] = {{1024, 1, 1, 15},  {4, 64, 1, 15},     {64, 2, 2, 15},   {256, 2, 8, 15},
                 {1024, 2, 16, 60}, {1024, 64, 32, 60}, {16384, 1, 2, 30}};
 
@@ -164,7 +164,7 @@ static void workers_and_memory_choose_the_shards(void **state)
         struct rig r = rig_with(rows[i].mb * MIB, rows[i].workers, EVICT_ALLKEYS);
 
         assert_int_equal(stats_of(&r).shards, rows[i].shards);
-        assert_int_equal(store_set_memory_max(r.store, UINT64_MAX) >> 30, rows[i].most_gb);
+        assert_int_equal(store_set_memory_max(r.store, UINT64_MAX) >> 30, rows[i].max_gb);
         rig_free(&r);
     }
 }

@@ -379,7 +379,7 @@ static void test_a_block_is_not_decompressed_beyond_the_limit(void **state)
     decompressor_restart(d);
     assert_false(decompressor_run(d, block, sizeof zeros - 1, &plain));
     assert_int_equal(errno, ENOMEM); /* the file is not damaged, so it must not be cut off */
-    assert_in_range(decompressor_plain_most(), 64 << 20,
+    assert_in_range(decompressor_plain_max(), 64 << 20,
                     (size_t)sysconf(_SC_PHYS_PAGES) * (size_t)sysconf(_SC_PAGESIZE));
     compressor_free(&c);
     decompressor_free(&d);

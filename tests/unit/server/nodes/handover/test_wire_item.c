@@ -279,7 +279,7 @@ static void a_brief_value_stays_brief(void **state)
     struct store_tags tags = {0}, back;
 
     (void)state;
-    for (; tags.len < STORE_TAGS_MOST; tags.len++)
+    for (; tags.len < STORE_TAGS_MAX; tags.len++)
         tags.tags[tags.len] = tags.len + 1;
     put_there("k", (struct store_value){.head = slice_of("v"),
                                         .expires = after(noon, (span){1000}),

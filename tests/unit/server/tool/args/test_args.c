@@ -70,7 +70,7 @@ static const char *const only_texts[] = {"", "x", "5x", "-1", "1,5", "nan", "inf
 
 static int words_of(const struct tool_command *c)
 {
-    return c->most < 3 ? c->most : 3;
+    return c->max_words < 3 ? c->max_words : 3;
 }
 
 /* Place -1 is before the command, and the others are before, between and after its words. */
