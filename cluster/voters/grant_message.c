@@ -64,32 +64,32 @@ struct grant_item grant_message_item(const struct grant_message *m, unsigned i)
     return item;
 }
 
-static bool data_epoch_fits(const struct data_epoch *l)
+static bool data_epoch_fits(const struct data_epoch *epoch)
 {
-    return l->number > 0 && l->number <= INT64_MAX && l->transfers <= INT32_MAX;
+    return epoch->number > 0 && epoch->number <= INT64_MAX && epoch->transfers <= INT32_MAX;
 }
 
 /* Returns true if an item has exactly the fields that this type of message uses. */
 static bool item_fits(enum grant_message_type type, const struct grant_item *item)
 {
-    const struct data_epoch *l = &item->data_epoch;
-    bool marked = item->mark != 0, none = l->number == 0 && l->founder == 0 && l->transfers == 0;
+    const struct data_epoch *epoch = &item->data_epoch;
+    bool marked = item->mark != 0, none = epoch->number == 0 && epoch->founder == 0 && epoch->transfers == 0;
 
     switch (type) {
     case GRANT_ASK:
-        return data_epoch_fits(l) &&
+        return data_epoch_fits(epoch) &&
                (item->flags <= GRANT_FLAG_SERVING || (item->flags == GRANT_RELEASED && !marked));
     case GRANT_ANSWERS:
-        return data_epoch_fits(l) &&
+        return data_epoch_fits(epoch) &&
                (item->flags <= GRANT_FLAG_GRANTED ||
                 item->flags == (GRANT_FLAG_GRANTED | GRANT_FLAG_VOUCHES) ||
                 item->flags == (GRANT_FLAG_GRANTED | GRANT_FLAG_VOUCHES | GRANT_FLAG_REVOUCHES)) &&
                marked == (item->flags != 0);
-    case GRANT_TAKE_OVER: return data_epoch_fits(l) && item->flags == 0 && marked && item->mark <= INT64_MAX;
-    case GRANT_OFFER: return data_epoch_fits(l) && item->flags <= GRANT_UNUSED && item->mark <= UINT32_MAX;
-    case GRANT_WITHDRAW: return data_epoch_fits(l) && item->flags == 0 && !marked;
+    case GRANT_TAKE_OVER: return data_epoch_fits(epoch) && item->flags == 0 && marked && item->mark <= INT64_MAX;
+    case GRANT_OFFER: return data_epoch_fits(epoch) && item->flags <= GRANT_UNUSED && item->mark <= UINT32_MAX;
+    case GRANT_WITHDRAW: return data_epoch_fits(epoch) && item->flags == 0 && !marked;
     case GRANT_FETCH: return none && item->flags == 0 && !marked;
-    case GRANT_GIVEN: return (none || data_epoch_fits(l)) && item->flags == 0 && !marked;
+    case GRANT_GIVEN: return (none || data_epoch_fits(epoch)) && item->flags == 0 && !marked;
     case GRANT_RENEW:
     case GRANT_RENEWED:
     case GRANT_OTHERS: break;

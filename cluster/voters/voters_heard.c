@@ -1,23 +1,23 @@
 #include "cluster/voters/voters_heard.h"
 
-void voter_heard(struct voter_heard *s, uint64_t boots, int64_t asked_us, int64_t lease_us)
+void voter_heard(struct voter_heard *heard, uint64_t boots, int64_t asked_us, int64_t lease_us)
 {
-    if (asked_us <= s->last_us)
+    if (asked_us <= heard->last_us)
         return;
-    if (boots != s->boots || !voter_answers(s, asked_us, lease_us))
-        s->since_us = asked_us;
-    s->last_us = asked_us;
-    s->boots = boots;
+    if (boots != heard->boots || !voter_answers(heard, asked_us, lease_us))
+        heard->since_us = asked_us;
+    heard->last_us = asked_us;
+    heard->boots = boots;
 }
 
-bool voter_answers(const struct voter_heard *s, int64_t now_us, int64_t lease_us)
+bool voter_answers(const struct voter_heard *heard, int64_t now_us, int64_t lease_us)
 {
-    return s->last_us > 0 && now_us - s->last_us < lease_us;
+    return heard->last_us > 0 && now_us - heard->last_us < lease_us;
 }
 
 /* A voter is ready after three quarters of a lease, because nodes send questions four times in each lease. */
-bool voter_is_settled(const struct voter_heard *s, uint64_t boots, int64_t now_us, int64_t lease_us)
+bool voter_is_settled(const struct voter_heard *heard, uint64_t boots, int64_t now_us, int64_t lease_us)
 {
-    return boots == s->boots && voter_answers(s, now_us, lease_us) &&
-           now_us - s->since_us >= lease_us - lease_us / 4;
+    return boots == heard->boots && voter_answers(heard, now_us, lease_us) &&
+           now_us - heard->since_us >= lease_us - lease_us / 4;
 }

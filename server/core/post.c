@@ -25,37 +25,37 @@ void post_set_me(struct worker *worker)
     me = worker;
 }
 
-static size_t weight(const struct worker_msg *l)
+static size_t weight(const struct worker_msg *msg)
 {
-    return sizeof *l + l->to_len * sizeof *l->to + (l->body != NULL ? l->body->capacity : 0);
+    return sizeof *msg + msg->to_len * sizeof *msg->to + (msg->body != NULL ? msg->body->capacity : 0);
 }
 
-void worker_msg_free(struct worker_msg *l)
+void worker_msg_free(struct worker_msg *msg)
 {
-    blob_unpin(&l->body);
-    free(l);
+    blob_unpin(&msg->body);
+    free(msg);
 }
 
 static struct worker_msg *worker_msg_new(enum worker_msg_kind kind, struct blob *body, post_address about,
                                          unsigned worker, uint32_t n)
 {
-    struct worker_msg *l = malloc(sizeof *l + n * sizeof *l->to);
+    struct worker_msg *msg = malloc(sizeof *msg + n * sizeof *msg->to);
 
-    if (l == NULL)
+    if (msg == NULL)
         return NULL;
-    *l = (struct worker_msg){.kind = kind, .body = body, .about = about, .worker = worker, .to_len = n};
+    *msg = (struct worker_msg){.kind = kind, .body = body, .about = about, .worker = worker, .to_len = n};
     if (body != NULL)
         blob_pin(body);
-    return l;
+    return msg;
 }
 
-static void free_list(struct worker_msg *l)
+static void free_list(struct worker_msg *msg)
 {
-    while (l != NULL) {
-        struct worker_msg *next = l->next;
+    while (msg != NULL) {
+        struct worker_msg *next = msg->next;
 
-        worker_msg_free(l);
-        l = next;
+        worker_msg_free(msg);
+        msg = next;
     }
 }
 
@@ -103,9 +103,9 @@ static void lose(struct post_box *box, enum worker_msg_kind kind, size_t recipie
 
 /* ---- sending ---- */
 
-/* Puts a message into the inbox of the worker `to`, which will free it. `l` is NULL if there was no memory
+/* Puts a message into the inbox of the worker `to`, which will free it. `msg` is NULL if there was no memory
  * for the message. */
-static void deliver(struct server *server, unsigned to, enum worker_msg_kind kind, struct worker_msg *l,
+static void deliver(struct server *server, unsigned to, enum worker_msg_kind kind, struct worker_msg *msg,
                     size_t recipients)
 {
     struct worker *w = server->workers[to];
@@ -117,68 +117,68 @@ static void deliver(struct server *server, unsigned to, enum worker_msg_kind kin
     pthread_mutex_lock(&w->inbox.lock);
     first = !atomic_load_explicit(&box->some, memory_order_relaxed);
     atomic_store_explicit(&box->some, true, memory_order_relaxed);
-    if (l == NULL || (box->bytes + weight(l) > limit && !is_always_taken(kind))) {
+    if (msg == NULL || (box->bytes + weight(msg) > limit && !is_always_taken(kind))) {
         lose(box, kind, recipients);
     } else {
-        l->next = NULL;
+        msg->next = NULL;
         if (box->last != NULL)
-            box->last->next = l;
+            box->last->next = msg;
         else
-            box->first = l;
-        box->last = l;
-        box->bytes += weight(l);
-        l = NULL;
+            box->first = msg;
+        box->last = msg;
+        box->bytes += weight(msg);
+        msg = NULL;
     }
     pthread_mutex_unlock(&w->inbox.lock);
-    if (l != NULL)
-        worker_msg_free(l);
+    if (msg != NULL)
+        worker_msg_free(msg);
     if (first && w != me) /* a worker reads its own inbox after this turn anyway */
         worker_wake(w);
 }
 
 /* Keeps a message for another worker until the end of the turn, so that many messages need one lock. */
-static void outbox_add(struct server *server, unsigned to, enum worker_msg_kind kind, struct worker_msg *l,
+static void outbox_add(struct server *server, unsigned to, enum worker_msg_kind kind, struct worker_msg *msg,
                        size_t recipients)
 {
-    if (l == NULL || me == NULL) {
-        deliver(server, to, kind, l, recipients);
+    if (msg == NULL || me == NULL) {
+        deliver(server, to, kind, msg, recipients);
         return;
     }
-    l->next = NULL;
+    msg->next = NULL;
     if (me->outbox.last != NULL)
-        me->outbox.last->next = l;
+        me->outbox.last->next = msg;
     else
-        me->outbox.first = l;
-    me->outbox.last = l;
-    me->outbox.bytes += weight(l);
+        me->outbox.first = msg;
+    me->outbox.last = msg;
+    me->outbox.bytes += weight(msg);
     if (me->outbox.bytes > OUTBOX_BYTES)
         post_flush(me);
 }
 
 void post_flush(struct worker *w)
 {
-    struct worker_msg *l = w->outbox.first, *next;
+    struct worker_msg *msg = w->outbox.first, *next;
 
     w->outbox.first = w->outbox.last = NULL;
     w->outbox.bytes = 0;
-    for (; l != NULL; l = next) {
-        next = l->next;
-        deliver(w->server, l->worker, l->kind, l, l->to_len);
+    for (; msg != NULL; msg = next) {
+        next = msg->next;
+        deliver(w->server, msg->worker, msg->kind, msg, msg->to_len);
     }
 }
 
-typedef void send_one(struct server *server, unsigned to, enum worker_msg_kind kind, struct worker_msg *l,
+typedef void send_one(struct server *server, unsigned to, enum worker_msg_kind kind, struct worker_msg *msg,
                       size_t recipients);
 
 static void send_to_one(struct server *server, enum worker_msg_kind kind, struct blob *body,
                         post_address about, post_address to, send_one *send)
 {
     unsigned worker = address_worker(to);
-    struct worker_msg *l = worker_msg_new(kind, body, about, worker, 1);
+    struct worker_msg *msg = worker_msg_new(kind, body, about, worker, 1);
 
-    if (l != NULL)
-        l->to[0] = address_id(to);
-    send(server, worker, kind, l, 1);
+    if (msg != NULL)
+        msg->to[0] = address_id(to);
+    send(server, worker, kind, msg, 1);
 }
 
 /* Sends one message to each worker that has some of the clients. */
@@ -202,10 +202,10 @@ static void send_to(struct server *server, enum worker_msg_kind kind, struct blo
             worker_msgs[w]->to_len = 0;
     }
     for (size_t i = 0; i < n; i++) {
-        struct worker_msg *l = worker_msgs[address_worker(to[i])];
+        struct worker_msg *msg = worker_msgs[address_worker(to[i])];
 
-        if (l != NULL)
-            l->to[l->to_len++] = address_id(to[i]);
+        if (msg != NULL)
+            msg->to[msg->to_len++] = address_id(to[i]);
     }
     for (unsigned w = 0; w < server->workers_len; w++) {
         if (counts[w] > 0)

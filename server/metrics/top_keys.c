@@ -14,35 +14,35 @@ struct top_keys {
 
 struct top_keys *top_keys_new(unsigned keys)
 {
-    struct top_keys *h = calloc(1, sizeof *h);
+    struct top_keys *top = calloc(1, sizeof *top);
 
-    if (h == NULL || (h->keys = calloc(keys, sizeof *h->keys)) == NULL) {
-        free(h);
+    if (top == NULL || (top->keys = calloc(keys, sizeof *top->keys)) == NULL) {
+        free(top);
         return NULL;
     }
-    h->cap = keys;
-    return h;
+    top->cap = keys;
+    return top;
 }
 
-void top_keys_clear(struct top_keys *h)
+void top_keys_clear(struct top_keys *top)
 {
-    for (unsigned i = 0; i < h->len; i++)
-        free((void *)(uintptr_t)h->keys[i].name.data);
-    memset(h->cells, 0, sizeof h->cells);
-    h->len = 0;
-    h->min_weight = 0;
+    for (unsigned i = 0; i < top->len; i++)
+        free((void *)(uintptr_t)top->keys[i].name.data);
+    memset(top->cells, 0, sizeof top->cells);
+    top->len = 0;
+    top->min_weight = 0;
 }
 
 void top_keys_free(struct top_keys **table)
 {
-    struct top_keys *h = *table;
+    struct top_keys *top = *table;
 
     *table = NULL;
-    if (h == NULL)
+    if (top == NULL)
         return;
-    top_keys_clear(h);
-    free(h->keys);
-    free(h);
+    top_keys_clear(top);
+    free(top->keys);
+    free(top);
 }
 
 /* Each row needs different bits of the hash. The multiplication mixes them. */
@@ -55,12 +55,12 @@ static unsigned cell_of(uint64_t hash, unsigned row)
 }
 
 /* Increases only cells that would be too low. So light keys hardly increase the estimates of heavy ones. */
-static uint64_t estimate_with(struct top_keys *h, uint64_t hash, uint64_t weight)
+static uint64_t estimate_with(struct top_keys *top, uint64_t hash, uint64_t weight)
 {
     uint64_t *cell[ROWS], low = UINT64_MAX;
 
     for (unsigned r = 0; r < ROWS; r++) {
-        cell[r] = &h->cells[r][cell_of(hash, r)];
+        cell[r] = &top->cells[r][cell_of(hash, r)];
         if (*cell[r] < low)
             low = *cell[r];
     }
@@ -72,51 +72,51 @@ static uint64_t estimate_with(struct top_keys *h, uint64_t hash, uint64_t weight
     return low;
 }
 
-static struct top_key *lightest(const struct top_keys *h)
+static struct top_key *lightest(const struct top_keys *top)
 {
-    struct top_key *found = &h->keys[0];
+    struct top_key *found = &top->keys[0];
 
-    for (unsigned i = 1; i < h->len; i++) {
-        if (h->keys[i].weight < found->weight)
-            found = &h->keys[i];
+    for (unsigned i = 1; i < top->len; i++) {
+        if (top->keys[i].weight < found->weight)
+            found = &top->keys[i];
     }
     return found;
 }
 
-static void list(struct top_keys *h, const struct top_key *key, uint64_t estimate)
+static void list(struct top_keys *top, const struct top_key *key, uint64_t estimate)
 {
     struct top_key *place = NULL;
     uint8_t *name;
 
-    for (unsigned i = 0; i < h->len && place == NULL; i++) {
-        if (h->keys[i].hash == key->hash)
-            place = &h->keys[i];
+    for (unsigned i = 0; i < top->len && place == NULL; i++) {
+        if (top->keys[i].hash == key->hash)
+            place = &top->keys[i];
     }
     if (place == NULL) {
         if ((name = malloc(key->name.len > 0 ? key->name.len : 1)) == NULL)
             return;
         if (key->name.len > 0)
             memcpy(name, key->name.data, key->name.len);
-        if (h->len < h->cap) {
-            place = &h->keys[h->len++];
+        if (top->len < top->cap) {
+            place = &top->keys[top->len++];
         } else {
-            place = lightest(h);
+            place = lightest(top);
             free((void *)(uintptr_t)place->name.data);
         }
         *place = *key;
         place->name.data = name;
     }
     place->weight = estimate;
-    if (h->len == h->cap)
-        h->min_weight = lightest(h)->weight;
+    if (top->len == top->cap)
+        top->min_weight = lightest(top)->weight;
 }
 
-void top_keys_add(struct top_keys *h, const struct top_key *key)
+void top_keys_add(struct top_keys *top, const struct top_key *key)
 {
-    uint64_t estimate = estimate_with(h, key->hash, key->weight);
+    uint64_t estimate = estimate_with(top, key->hash, key->weight);
 
-    if (estimate > h->min_weight)
-        list(h, key, estimate);
+    if (estimate > top->min_weight)
+        list(top, key, estimate);
 }
 
 /* ---- combining tables ---- */

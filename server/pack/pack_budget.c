@@ -19,35 +19,35 @@ static int64_t within(int64_t n, int64_t least, int64_t most)
     return n < least ? least : n > most ? most : n;
 }
 
-bool pack_budget_waited(struct pack_budget *l, int64_t from, int64_t to)
+bool pack_budget_waited(struct pack_budget *budget, int64_t from, int64_t to)
 {
     int64_t waited = within(to - from, 0, INT64_MAX / EARNS_PERCENT);
 
-    l->credit = within(l->credit - (from - l->woke), -CREDIT_MAX, CREDIT_MAX);
-    l->credit = within(l->credit + waited * l->earns / 100, -CREDIT_MAX, CREDIT_MAX);
-    l->waited += waited;
-    l->woke = to;
-    return to - l->reviewed >= REVIEW;
+    budget->credit = within(budget->credit - (from - budget->woke), -CREDIT_MAX, CREDIT_MAX);
+    budget->credit = within(budget->credit + waited * budget->earns / 100, -CREDIT_MAX, CREDIT_MAX);
+    budget->waited += waited;
+    budget->woke = to;
+    return to - budget->reviewed >= REVIEW;
 }
 
-void pack_budget_review(struct pack_budget *l, int64_t now, int64_t delay, int64_t unpacking)
+void pack_budget_review(struct pack_budget *budget, int64_t now, int64_t delay, int64_t unpacking)
 {
-    int64_t length = now - l->reviewed, counts = within(length, 0, COUNTED_MAX);
-    int64_t idle = l->waited - (delay != 0 ? within(delay - l->delay, 0, l->waited) : 0);
+    int64_t length = now - budget->reviewed, counts = within(length, 0, COUNTED_MAX);
+    int64_t idle = budget->waited - (delay != 0 ? within(delay - budget->delay, 0, budget->waited) : 0);
     bool is_saturated = idle < length / 100 * (100 - SATURATED_PERCENT);
 
     /* Even an idle CPU needs some microseconds to start a thread. So up to half of the waiting time may be
      * delay, without any effect. */
-    int64_t earns = (int64_t)(2.0 * EARNS_PERCENT * (double)idle / (double)(l->waited + 1));
+    int64_t earns = (int64_t)(2.0 * EARNS_PERCENT * (double)idle / (double)(budget->waited + 1));
 
-    l->earns = within(earns, 0, within(l->earns + EARNS_RISE, 0, EARNS_PERCENT));
-    l->saturated =
-        within(l->saturated + (is_saturated ? counts : -counts), 0, (int64_t)SATURATED_MAX_MS * MS);
-    l->thaws = is_saturated && l->saturated >= (int64_t)THAWS_AFTER_MS * MS &&
-               unpacking - l->unpacking > length / 100 * UNPACKING_PERCENT;
-    l->reviewed = now;
-    l->waited = 0;
-    l->unpacking = unpacking;
+    budget->earns = within(earns, 0, within(budget->earns + EARNS_RISE, 0, EARNS_PERCENT));
+    budget->saturated =
+        within(budget->saturated + (is_saturated ? counts : -counts), 0, (int64_t)SATURATED_MAX_MS * MS);
+    budget->thaws = is_saturated && budget->saturated >= (int64_t)THAWS_AFTER_MS * MS &&
+               unpacking - budget->unpacking > length / 100 * UNPACKING_PERCENT;
+    budget->reviewed = now;
+    budget->waited = 0;
+    budget->unpacking = unpacking;
     if (delay != 0)
-        l->delay = delay;
+        budget->delay = delay;
 }

@@ -26,14 +26,14 @@ struct pack_budget {
 };
 
 /* Call this after each wait for requests. Returns true if pack_budget_review() is due. */
-bool pack_budget_waited(struct pack_budget *l, int64_t from, int64_t to);
+bool pack_budget_waited(struct pack_budget *budget, int64_t from, int64_t to);
 /* `delay` is all time in which the thread has waited for a CPU, or 0 if this is unknown. `unpacking` is all
  * time in which it has unpacked values for readers. */
-void pack_budget_review(struct pack_budget *l, int64_t now, int64_t delay, int64_t unpacking);
+void pack_budget_review(struct pack_budget *budget, int64_t now, int64_t delay, int64_t unpacking);
 
-static inline bool pack_budget_has_time(const struct pack_budget *l, int64_t now)
+static inline bool pack_budget_has_time(const struct pack_budget *budget, int64_t now)
 {
-    return l->credit > 0 && now - l->woke < l->credit;
+    return budget->credit > 0 && now - budget->woke < budget->credit;
 }
 
 #endif

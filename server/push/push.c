@@ -97,10 +97,10 @@ static void stop_speaking(struct server *server, struct session *session)
 /* Removes a client from the messages that are not delivered yet. */
 static void unlist_request(struct worker *w, uint64_t id)
 {
-    for (struct worker_msg *l = w->opening.first; l != NULL; l = l->next) {
-        for (uint32_t i = 0; i < l->to_len; i++) {
-            if (l->to[i] == id)
-                l->to[i] = 0; /* no client has this id */
+    for (struct worker_msg *msg = w->opening.first; msg != NULL; msg = msg->next) {
+        for (uint32_t i = 0; i < msg->to_len; i++) {
+            if (msg->to[i] == id)
+                msg->to[i] = 0; /* no client has this id */
         }
     }
 }
@@ -299,36 +299,36 @@ static void tell_all_trackers(struct worker *w, enum worker_msg_kind kind)
 /* Sends an invalidation. If a waiting request of the client has just been executed by another worker, for
  * example BLMOVE, the invalidation must come after its reply. The reply is on its way, so the message goes to
  * the end of the queue. */
-static void tell_change(struct worker *w, struct push *push, const struct worker_msg *l)
+static void tell_change(struct worker *w, struct push *push, const struct worker_msg *msg)
 {
     post_address who = address_of(push->session);
 
     if (blocked_pops_is_served(w->server, push->session))
-        post_to(w->server, l->kind, l->body, l->about, &who, 1);
+        post_to(w->server, msg->kind, msg->body, msg->about, &who, 1);
     else
-        tell_tracker(w, push, l);
+        tell_tracker(w, push, msg);
 }
 
 /* Handles one message from another worker for a client of this one. */
-static void hand_over(struct worker *w, const struct worker_msg *l, uint64_t id)
+static void hand_over(struct worker *w, const struct worker_msg *msg, uint64_t id)
 {
     struct push *push;
 
-    if (l->kind == WORKER_MSG_REDIRECTED) {
-        tell_redirected(w, id, l->body, l->about);
+    if (msg->kind == WORKER_MSG_REDIRECTED) {
+        tell_redirected(w, id, msg->body, msg->about);
         return;
     }
     if ((push = find(w, id)) == NULL)
         return; /* the client has disconnected */
-    switch (l->kind) {
+    switch (msg->kind) {
     case WORKER_MSG_EVENT:
         if (push->session->redirects)
             return;
         /* fall through */
-    case WORKER_MSG_MESSAGE: tell_message(push, l->body); return;
-    case WORKER_MSG_LINE: tell_line(push, l->body); return;
+    case WORKER_MSG_MESSAGE: tell_message(push, msg->body); return;
+    case WORKER_MSG_LINE: tell_line(push, msg->body); return;
     case WORKER_MSG_INVALID:
-    case WORKER_MSG_CHANGED: tell_change(w, push, l); return;
+    case WORKER_MSG_CHANGED: tell_change(w, push, msg); return;
     case WORKER_MSG_REDIRECT_LOST: tell_redirect_lost(push); return;
     case WORKER_MSG_WAKE: conn_wake_later(conn_of(push->session), PARK_WOKEN); return;
     case WORKER_MSG_TIME_OUT: conn_wake_later(conn_of(push->session), PARK_TIMED_OUT); return;
@@ -357,27 +357,27 @@ static void wake_paused(struct worker *w)
 
 /* Returns how much memory a message needs for each client: its text if it is copied, and little if it is
  * pinned. */
-static size_t said_to_one(const struct worker_msg *l)
+static size_t said_to_one(const struct worker_msg *msg)
 {
-    return l->body != NULL && l->body->capacity < PIN_BYTES ? l->body->capacity : sizeof *l;
+    return msg->body != NULL && msg->body->capacity < PIN_BYTES ? msg->body->capacity : sizeof *msg;
 }
 
 /* Delivers a message to its next clients. Returns false if some of them have to wait. */
-static bool hand_over_to_some(struct worker *w, const struct worker_msg *l)
+static bool hand_over_to_some(struct worker *w, const struct worker_msg *msg)
 {
-    while (w->opening_at < l->to_len && w->said_bytes < SAY_BYTES) {
-        w->said_bytes += said_to_one(l);
-        hand_over(w, l, l->to[w->opening_at++]);
+    while (w->opening_at < msg->to_len && w->said_bytes < SAY_BYTES) {
+        w->said_bytes += said_to_one(msg);
+        hand_over(w, msg, msg->to[w->opening_at++]);
     }
-    return w->opening_at == l->to_len;
+    return w->opening_at == msg->to_len;
 }
 
 /* Returns false if the message was not delivered completely. */
-static bool open_worker_msg(struct worker *w, const struct worker_msg *l)
+static bool open_worker_msg(struct worker *w, const struct worker_msg *msg)
 {
-    switch (l->kind) {
+    switch (msg->kind) {
     case WORKER_MSG_ALL_INVALID:
-    case WORKER_MSG_ALL_ELSEWHERE: tell_all_trackers(w, l->kind); return true;
+    case WORKER_MSG_ALL_ELSEWHERE: tell_all_trackers(w, msg->kind); return true;
     case WORKER_MSG_UNPAUSE: wake_paused(w); return true;
     case WORKER_MSG_MESSAGE:
     case WORKER_MSG_EVENT:
@@ -390,7 +390,7 @@ static bool open_worker_msg(struct worker *w, const struct worker_msg *l)
     case WORKER_MSG_TIME_OUT:
     case WORKER_MSG_UNBLOCK: break;
     }
-    return hand_over_to_some(w, l);
+    return hand_over_to_some(w, msg);
 }
 
 /* Moves the messages of the inbox to the end of `opening`. */
@@ -415,16 +415,16 @@ static void fetch(struct worker *w)
 void push_deliver(struct worker *w)
 {
     struct post_box *opening = &w->opening;
-    struct worker_msg *l;
+    struct worker_msg *msg;
 
     fetch(w);
-    while ((l = opening->first) != NULL) {
-        if (!open_worker_msg(w, l))
+    while ((msg = opening->first) != NULL) {
+        if (!open_worker_msg(w, msg))
             return;
         w->opening_at = 0;
-        if ((opening->first = l->next) == NULL)
+        if ((opening->first = msg->next) == NULL)
             opening->last = NULL;
-        worker_msg_free(l);
+        worker_msg_free(msg);
     }
     if (opening->all_invalid) {
         opening->all_invalid = false;

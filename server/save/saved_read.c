@@ -96,28 +96,28 @@ static unsigned take_some(struct store *store, struct slice *bytes, struct wire_
 }
 
 /* Returns true if the item is in the store now. `was_kept`: when the file was written. */
-static bool store_item(struct reader *me, struct wire_item *p, bool was_kept)
+static bool store_item(struct reader *me, struct wire_item *item, bool was_kept)
 {
     struct reading *r = me->reading;
     struct server *server = r->server;
     enum store_status status;
 
-    if (p->db >= server->options.databases) {
+    if (item->db >= server->options.databases) {
         r->without_database++;
-        r->kept_lost += !was_kept && store_is_unevictable(server->store, p->db, p->key, p->timed);
+        r->kept_lost += !was_kept && store_is_unevictable(server->store, item->db, item->key, item->timed);
         return false;
     }
-    status = wire_item_store(server->store, me->worker->exec.local, p, me->worker->now, 0, NULL);
-    if (server->options.appendonly && store_keeps(server->store, p->db, p->key))
+    status = wire_item_store(server->store, me->worker->exec.local, item, me->worker->now, 0, NULL);
+    if (server->options.appendonly && store_keeps(server->store, item->db, item->key))
         r->has_kept = true;
     if (status == STORE_OK) {
-        if (was_kept && !store_is_unevictable(server->store, p->db, p->key, p->timed))
+        if (was_kept && !store_is_unevictable(server->store, item->db, item->key, item->timed))
             r->unkept++;
         return true;
     }
-    r->kept_lost += !was_kept && store_is_unevictable(server->store, p->db, p->key, p->timed);
-    losses_add_key(control_losses(server), p->db, p->key);
-    wire_item_note_lost(server->store, p, status, me->worker->now, &me->worker->log);
+    r->kept_lost += !was_kept && store_is_unevictable(server->store, item->db, item->key, item->timed);
+    losses_add_key(control_losses(server), item->db, item->key);
+    wire_item_note_lost(server->store, item, status, me->worker->now, &me->worker->log);
     return false;
 }
 
@@ -133,13 +133,13 @@ static struct slice cut_ages(struct slice *chunk)
     return ages;
 }
 
-static void take_age(struct slice *ages, struct wire_item *p)
+static void take_age(struct slice *ages, struct wire_item *item)
 {
     struct slice rest = *ages;
     struct wire_item next;
 
-    if (wire_item_take(&rest, &next) && next.db == p->db && slice_equals(next.key, p->key)) {
-        p->age_ms = next.age_ms;
+    if (wire_item_take(&rest, &next) && next.db == item->db && slice_equals(next.key, item->key)) {
+        item->age_ms = next.age_ms;
         *ages = rest;
     }
 }
@@ -155,12 +155,12 @@ static uint32_t store_chunk(struct reader *me, unsigned kind, struct slice bytes
 
     worker_look_at_clock(me->worker);
     for (unsigned n; (n = take_some(me->reading->server->store, &bytes, some)) > 0;) {
-        for (struct wire_item *p = some; p < some + n; p++) {
-            take_age(&ages, p);
-            wire_item_age(p, since(me->worker->now, me->reading->written));
-            p->trip = (struct wire_item_trip){.handed = true, .rank = rank};
-            p->is_spendable = true;
-            stored += store_item(me, p, was_kept);
+        for (struct wire_item *item = some; item < some + n; item++) {
+            take_age(&ages, item);
+            wire_item_age(item, since(me->worker->now, me->reading->written));
+            item->trip = (struct wire_item_trip){.handed = true, .rank = rank};
+            item->is_spendable = true;
+            stored += store_item(me, item, was_kept);
         }
     }
     return stored;

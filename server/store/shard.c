@@ -416,16 +416,16 @@ static bool reserve_nodes(struct shard *s)
     return usable == 2 * half || pages_open(s->host.nodes, half, usable);
 }
 
-/* Frees the old policy. But if the new policy will receive the items in the old policy's order, `h` keeps
+/* Frees the old policy. But if the new policy will receive the items in the old policy's order, `change` keeps
  * the old policy until then. */
-static void retire(struct shard *s, struct policy_change *h, bool keeps_order)
+static void retire(struct shard *s, struct policy_change *change, bool keeps_order)
 {
     policy_change_abandon(&s->policy_change);
     if (s->policy == NULL)
         return;
-    if (keeps_order && h->handed != NULL) {
-        h->from_type = s->type;
-        h->from = s->policy;
+    if (keeps_order && change->handed != NULL) {
+        change->from_type = s->type;
+        change->from = s->policy;
         return;
     }
     evict_free(s->type, &s->policy);

@@ -272,25 +272,25 @@ static bool answer(struct game *g, struct letter *l)
  * long ago. */
 static bool begin_wrongly(const struct game *g, struct game_node *n)
 {
-    struct serving_lease *t = &n->serving_lease;
-    enum granule_state before = t->state;
+    struct serving_lease *lease = &n->serving_lease;
+    enum granule_state before = lease->state;
     uint32_t vouching = 0;
 
     for (unsigned s = 0; s < GAME_PLACES; s++)
-        vouching |= (uint32_t)t->answers[s].vouches << s;
-    if (lease_runs(t) || !voters_are_enough(&n->terms.sets, vouching))
+        vouching |= (uint32_t)lease->answers[s].vouches << s;
+    if (lease_runs(lease) || !voters_are_enough(&n->terms.sets, vouching))
         return false;
-    t->state = lease_is_takeover(t) ? LEASE_TAKEN_OVER : LEASE_SERVING;
+    lease->state = lease_is_takeover(lease) ? LEASE_TAKEN_OVER : LEASE_SERVING;
     if (!serves(g, n))
-        t->state = before;
-    t->count += lease_runs(t);
-    return lease_runs(t);
+        lease->state = before;
+    lease->count += lease_runs(lease);
+    return lease_runs(lease);
 }
 
 static void hear(struct game *g, const struct letter *l, unsigned voter)
 {
     struct game_node *n = &g->node[l->node];
-    struct serving_lease *t = &n->serving_lease;
+    struct serving_lease *lease = &n->serving_lease;
     struct grant_reply said = l->answer;
     int64_t now = clock_now(g, &n->clock), asked = g->mistake == OLD_ANSWERS ? now : l->asked_us;
     bool began;
@@ -298,27 +298,27 @@ static void hear(struct game *g, const struct letter *l, unsigned voter)
     n->boot[l->place] = l->boot;
     said.vouches = said.vouches || (g->mistake == KEEPS_ALL && said.granted);
     if (l->kind == LETTER_RENEWED) {
-        if (l->marks != voter_add_mark(0, serving_lease_mark(&n->terms, t, voter)))
+        if (l->marks != voter_add_mark(0, serving_lease_mark(&n->terms, lease, voter)))
             return;
-        began = serving_lease_renewed(&n->terms, t, voter, asked, now);
-    } else if (g->mistake == LAPSE_UNSEEN && lease_runs(t) && said.granted &&
-               data_epoch_compare(&t->data_epoch, &said.data_epoch) == 0 && now < asked + n->terms.span_us) {
-        t->answers[voter] = (struct lease_answer){asked, said.mark, SAID_YES, said.vouches, said.revouches};
+        began = serving_lease_renewed(&n->terms, lease, voter, asked, now);
+    } else if (g->mistake == LAPSE_UNSEEN && lease_runs(lease) && said.granted &&
+               data_epoch_compare(&lease->data_epoch, &said.data_epoch) == 0 && now < asked + n->terms.span_us) {
+        lease->answers[voter] = (struct lease_answer){asked, said.mark, SAID_YES, said.vouches, said.revouches};
         return;
     } else {
-        began = serving_lease_answered(&n->terms, t, voter, asked, &said, now);
+        began = serving_lease_answered(&n->terms, lease, voter, asked, &said, now);
     }
     if (g->mistake == LONG_VOUCH)
         began = begin_wrongly(g, n) || began;
-    if (began && lease_is_takeover(t)) {
+    if (began && lease_is_takeover(lease)) {
         n->value = n->copy.session == n->copy.named || g->mistake == COPIES_SWAPPED ? n->copy.value : 0;
         n->copied = n->open = n->fenced = false;
         n->standby_node.session = 0;
-        serving_lease_enter(t, LEASE_SERVING);
+        serving_lease_enter(lease, LEASE_SERVING);
         g->taken_over += n->value != 0;
     }
     if (began)
-        SAY("node %u serves %d.%u, which has %u", l->node, (int)t->data_epoch.number, t->data_epoch.transfers,
+        SAY("node %u serves %d.%u, which has %u", l->node, (int)lease->data_epoch.number, lease->data_epoch.transfers,
             n->value);
 }
 
@@ -586,7 +586,7 @@ void game_delivers(struct game *g, unsigned letter, bool again)
 void game_asks(struct game *g, unsigned node, unsigned voter)
 {
     struct game_node *n = &g->node[node];
-    struct serving_lease *t = &n->serving_lease;
+    struct serving_lease *lease = &n->serving_lease;
     struct letter l = {.kind = LETTER_QUESTION,
                        .node = node,
                        .place = voter,
@@ -596,19 +596,19 @@ void game_asks(struct game *g, unsigned node, unsigned voter)
 
     if (!is_voter(g, n->list, voter))
         return;
-    if (t->data_epoch.number == 0)
+    if (lease->data_epoch.number == 0)
         begin(g, n);
     l.boot = n->boot[l.place];
     if (g->mistake != LAPSE_UNSEEN)
-        serving_lease_lapse(&n->terms, t, l.asked_us);
-    if (serving_lease_mark(&n->terms, t, voter) != 0 && pick(g, 100) < g->renewals) {
+        serving_lease_lapse(&n->terms, lease, l.asked_us);
+    if (serving_lease_mark(&n->terms, lease, voter) != 0 && pick(g, 100) < g->renewals) {
         l.kind = LETTER_RENEWAL;
-        l.marks = voter_add_mark(0, serving_lease_mark(&n->terms, t, voter));
+        l.marks = voter_add_mark(0, serving_lease_mark(&n->terms, lease, voter));
     } else if (g->mistake == LAPSE_UNSEEN) {
-        l.question = (struct grant_request){0, t->data_epoch, lease_runs(t), t->answers[voter].mark, {0}};
+        l.question = (struct grant_request){0, lease->data_epoch, lease_runs(lease), lease->answers[voter].mark, {0}};
     } else {
-        l.question = serving_lease_question(&n->terms, t, 0, voter, l.asked_us);
-        l.question.serving |= g->mistake == BRIDGE_SERVES && lease_runs(t);
+        l.question = serving_lease_question(&n->terms, lease, 0, voter, l.asked_us);
+        l.question.serving |= g->mistake == BRIDGE_SERVES && lease_runs(lease);
     }
     l.data_epoch = l.question.data_epoch;
     send(g, &l);

@@ -18,49 +18,49 @@ static bool has_risen(uint64_t *seen, int64_t *since_ms, uint64_t figure, int64_
     return figure != 0 && now_ms - *since_ms < lately_ms;
 }
 
-void consistency_add_signs(struct cluster_voters *s, struct consistency_signs *signs, uint64_t refused,
+void consistency_add_signs(struct cluster_voters *voters, struct consistency_signs *signs, uint64_t refused,
                            uint64_t conflicts, int64_t now_ms)
 {
-    s->strangers = has_risen(&signs->refused, &signs->refused_ms, refused, now_ms, STRANGERS_MS);
-    s->doubled = has_risen(&signs->conflicts, &signs->conflicts_ms, conflicts, now_ms, DOUBLED_MS);
+    voters->strangers = has_risen(&signs->refused, &signs->refused_ms, refused, now_ms, STRANGERS_MS);
+    voters->doubled = has_risen(&signs->conflicts, &signs->conflicts_ms, conflicts, now_ms, DOUBLED_MS);
 }
 
-static bool is_served(const struct cluster_voters *s)
+static bool is_served(const struct cluster_voters *voters)
 {
-    return s->binding != CLUSTER_BOUND || s->enough;
+    return voters->binding != CLUSTER_BOUND || voters->enough;
 }
 
-const char *consistency_promise(const struct cluster_voters *s)
+const char *consistency_promise(const struct cluster_voters *voters)
 {
-    return s->binding == CLUSTER_BOUND || s->binding == CLUSTER_ALONE ? "strict" : "available";
+    return voters->binding == CLUSTER_BOUND || voters->binding == CLUSTER_ALONE ? "strict" : "available";
 }
 
 /* Returns the first voter in this state, or NULL. */
-static const struct cluster_voter *find(const struct cluster_voters *s, enum voter_status state)
+static const struct cluster_voter *find(const struct cluster_voters *voters, enum voter_status state)
 {
-    for (unsigned i = 0; i < s->voters; i++)
-        if (s->voter[i].state == state)
-            return &s->voter[i];
+    for (unsigned i = 0; i < voters->voters; i++)
+        if (voters->voter[i].state == state)
+            return &voters->voter[i];
     return NULL;
 }
 
 /* Writes "the node at A" or "the nodes at A and B" for the voters that do not answer. Returns how many
  * there are. */
-static unsigned name_absent(const struct cluster_voters *s, char *text, size_t len)
+static unsigned name_absent(const struct cluster_voters *voters, char *text, size_t len)
 {
     unsigned count = 0, named = 0;
     size_t written;
 
-    for (unsigned i = 0; i < s->voters; i++)
-        count += s->voter[i].state == VOTER_STATUS_ABSENT;
+    for (unsigned i = 0; i < voters->voters; i++)
+        count += voters->voter[i].state == VOTER_STATUS_ABSENT;
     written = (size_t)snprintf(text, len, "the node%s at ", count == 1 ? "" : "s");
-    for (unsigned i = 0; i < s->voters && written < len; i++) {
+    for (unsigned i = 0; i < voters->voters && written < len; i++) {
         char at[ADDRESS_TEXT_MAX] = "a name that has no address";
 
-        if (s->voter[i].state != VOTER_STATUS_ABSENT)
+        if (voters->voter[i].state != VOTER_STATUS_ABSENT)
             continue;
-        if (s->voter[i].name.port != 0)
-            address_print(&s->voter[i].name, at);
+        if (voters->voter[i].name.port != 0)
+            address_print(&voters->voter[i].name, at);
         named++;
         written += (size_t)snprintf(text + written, len - written, "%s%s",
                                     named == 1       ? ""
@@ -71,11 +71,11 @@ static unsigned name_absent(const struct cluster_voters *s, char *text, size_t l
     return count;
 }
 
-static void advise_on_voters(const struct cluster_voters *s, char *text, size_t len)
+static void advise_on_voters(const struct cluster_voters *voters, char *text, size_t len)
 {
-    const struct cluster_voter *other = find(s, VOTER_STATUS_OTHER_LIST),
-                               *absent = find(s, VOTER_STATUS_ABSENT);
-    const struct cluster_voter *failing = find(s, VOTER_STATUS_DISK_FAILS);
+    const struct cluster_voter *other = find(voters, VOTER_STATUS_OTHER_LIST),
+                               *absent = find(voters, VOTER_STATUS_ABSENT);
+    const struct cluster_voter *failing = find(voters, VOTER_STATUS_DISK_FAILS);
     char at[ADDRESS_TEXT_MAX] = "", nodes[VOTER_SET_MAX * ADDRESS_TEXT_MAX + 32];
     int written;
     bool one;
@@ -96,23 +96,23 @@ static void advise_on_voters(const struct cluster_voters *s, char *text, size_t 
                  at);
         return;
     }
-    if (s->answering == s->voters || (is_served(s) && absent == NULL))
+    if (voters->answering == voters->voters || (is_served(voters) && absent == NULL))
         return;
-    written = snprintf(text, len, "%u of %u voters answer%s%s: ", s->answering, s->voters,
-                       s->answering == 1 ? "s" : "", is_served(s) ? "" : ", and this node serves nothing");
+    written = snprintf(text, len, "%u of %u voters answer%s%s: ", voters->answering, voters->voters,
+                       voters->answering == 1 ? "s" : "", is_served(voters) ? "" : ", and this node serves nothing");
     if (absent == NULL) {
         snprintf(text + written, len - (size_t)written, "wait for the nodes that have just been started");
         return;
     }
-    if (s->doubled) {
+    if (voters->doubled) {
         snprintf(text + written, len - (size_t)written,
                  "another node has the same id as this one: give each node its own cluster-config-file");
         return;
     }
-    one = name_absent(s, nodes, sizeof nodes) == 1;
+    one = name_absent(voters, nodes, sizeof nodes) == 1;
     written += snprintf(text + written, len - (size_t)written, "start %s; if %s, ", nodes,
                         one ? "it runs" : "they run");
-    if (s->strangers)
+    if (voters->strangers)
         written += snprintf(
             text + written, len - (size_t)written,
             "make cluster-name, secret and version the same on all nodes, because a node that sends to "
@@ -120,27 +120,27 @@ static void advise_on_voters(const struct cluster_voters *s, char *text, size_t 
     else
         written += snprintf(text + written, len - (size_t)written,
                             "check the network between %s and this node", one ? "it" : "them");
-    if (!is_served(s))
+    if (!is_served(voters))
         snprintf(text + written, len - (size_t)written,
                  ". If %s stopped for good, type 'corral voters --lost'", one ? "it has" : "they have");
 }
 
-void consistency_advice(const struct cluster_voters *s, char text[CONSISTENCY_ADVICE_MAX])
+void consistency_advice(const struct cluster_voters *voters, char text[CONSISTENCY_ADVICE_MAX])
 {
     char id[NODE_ID_TEXT + 1] = "";
 
     text[0] = '\0';
-    switch (s->binding) {
+    switch (voters->binding) {
     case CLUSTER_UNASKED:
     case CLUSTER_ALONE:
     case CLUSTER_BINDS: return;
-    case CLUSTER_BOUND: advise_on_voters(s, text, CONSISTENCY_ADVICE_MAX); return;
+    case CLUSTER_BOUND: advise_on_voters(voters, text, CONSISTENCY_ADVICE_MAX); return;
     case CLUSTER_MIXED:
-        node_id_to_text(&s->one, id);
+        node_id_to_text(&voters->one, id);
         snprintf(text, CONSISTENCY_ADVICE_MAX,
                  "%u node%s of an older version or with consistency available, for example %s: consistency "
                  "is strict only when all nodes are",
-                 s->without, s->without == 1 ? " is" : "s are", id);
+                 voters->without, voters->without == 1 ? " is" : "s are", id);
         return;
     case CLUSTER_UNCLEAR:
         snprintf(text, CONSISTENCY_ADVICE_MAX,
@@ -151,34 +151,34 @@ void consistency_advice(const struct cluster_voters *s, char text[CONSISTENCY_AD
 }
 
 /* Names a disk that fails before one that is only full, and the disk of this node before others. */
-void consistency_disk_advice(const struct cluster_voters *s, const char *path,
+void consistency_disk_advice(const struct cluster_voters *voters, const char *path,
                              const struct state_written *own, char *text, size_t len)
 {
     char at[ADDRESS_TEXT_MAX], which[256], more[48] = "";
-    bool fails = s->disks_failing > 0;
+    bool fails = voters->disks_failing > 0;
 
     text[0] = '\0';
-    if (s->disks_bad == 0)
+    if (voters->disks_bad == 0)
         return;
-    address_print(&s->bad_disk_at, at);
+    address_print(&voters->bad_disk_at, at);
     if (own->disk == (fails ? CLUSTER_DISK_FAILS : CLUSTER_DISK_IS_FULL))
         snprintf(which, sizeof which, "this node (%.100s: %.60s)", path, own->why);
     else
         snprintf(which, sizeof which, "the node at %s", at);
-    if (s->disks_bad > 1)
-        snprintf(more, sizeof more, ". %u nodes have such trouble", s->disks_bad);
+    if (voters->disks_bad > 1)
+        snprintf(more, sizeof more, ". %u nodes have such trouble", voters->disks_bad);
     snprintf(text, len, "the disk of %.200s is full or broken%s: free or repair it%s", which,
              fails ? ", so the node cannot write its cluster-config-file, nor help to change the voters" : "",
              more);
 }
 
-static void advise_on_zone(const struct cluster_voters *s, char text[CONSISTENCY_ADVICE_MAX])
+static void advise_on_zone(const struct cluster_voters *voters, char text[CONSISTENCY_ADVICE_MAX])
 {
     snprintf(text, CONSISTENCY_ADVICE_MAX,
              "the zone '%s' has %u of %u voters, so the cluster stops if it fails. Begin cluster-seeds with "
              "nodes of different zones on all nodes, and restart them one by one. Then restart each voter "
              "that is not one of these seeds. All nodes need a cluster-config-file",
-             s->crowded_zone, s->crowded_voters, s->voters);
+             voters->crowded_zone, voters->crowded_voters, voters->voters);
 }
 
 /* ---- INFO ---- */
@@ -190,28 +190,28 @@ static const char *voter_status_name(enum voter_status state)
     return names[state];
 }
 
-static bool has_advice(const struct cluster_voters *s)
+static bool has_advice(const struct cluster_voters *voters)
 {
     char text[CONSISTENCY_ADVICE_MAX];
 
-    consistency_advice(s, text);
+    consistency_advice(voters, text);
     return text[0] != '\0';
 }
 
-size_t consistency_lines(const struct cluster_voters *s)
+size_t consistency_lines(const struct cluster_voters *voters)
 {
-    return 1 + s->voters + has_advice(s) + (s->crowded_voters > 0) + s->are_too_few;
+    return 1 + voters->voters + has_advice(voters) + (voters->crowded_voters > 0) + voters->are_too_few;
 }
 
-void consistency_line(const struct cluster_voters *s, size_t i, char *line, size_t len)
+void consistency_line(const struct cluster_voters *voters, size_t i, char *line, size_t len)
 {
     char id[NODE_ID_TEXT + 1] = "-", at[ADDRESS_TEXT_MAX] = "-", advice[CONSISTENCY_ADVICE_MAX];
 
     if (i == 0) {
-        snprintf(line, len, "consistency:%s", consistency_promise(s));
+        snprintf(line, len, "consistency:%s", consistency_promise(voters));
         return;
     }
-    if (i > s->voters + has_advice(s) + (s->crowded_voters > 0)) {
+    if (i > voters->voters + has_advice(voters) + (voters->crowded_voters > 0)) {
         snprintf(
             line, len,
             "seeds_advice:two crashes can stop this cluster. For five voters, name the same five seeds in "
@@ -219,24 +219,24 @@ void consistency_line(const struct cluster_voters *s, size_t i, char *line, size
             "cluster-config-file");
         return;
     }
-    if (i > s->voters + has_advice(s)) {
-        advise_on_zone(s, advice);
+    if (i > voters->voters + has_advice(voters)) {
+        advise_on_zone(voters, advice);
         snprintf(line, len, "zone_advice:%s", advice);
         return;
     }
-    if (i > s->voters) {
-        consistency_advice(s, advice);
+    if (i > voters->voters) {
+        consistency_advice(voters, advice);
         snprintf(line, len, "advice:%s", advice);
         return;
     }
-    if (s->voter[i - 1].known) {
-        node_id_to_text(&s->voter[i - 1].node, id);
+    if (voters->voter[i - 1].known) {
+        node_id_to_text(&voters->voter[i - 1].node, id);
         id[NODE_ID_TEXT] = '\0';
     }
-    if (s->voter[i - 1].at.port != 0)
-        address_print(&s->voter[i - 1].at, at);
+    if (voters->voter[i - 1].at.port != 0)
+        address_print(&voters->voter[i - 1].at, at);
     snprintf(line, len, "seat%zu:node=%s,addr=%s,state=%s", i - 1, id, at,
-             voter_status_name(s->voter[i - 1].state));
+             voter_status_name(voters->voter[i - 1].state));
 }
 
 /* ---- the log ---- */

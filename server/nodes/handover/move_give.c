@@ -34,30 +34,30 @@ static enum taken_what decide(const struct move_terms *terms, size_t size, size_
 }
 
 /* Appends the item of an open edit, and returns TAKEN_WIRE_ITEM, unless it has to stay. */
-static enum taken_what put_item(struct store_edit *e, const struct node_question *q, struct wire_item *p,
+static enum taken_what put_item(struct store_edit *e, const struct node_question *q, struct wire_item *item,
                                 struct out *out, size_t sent)
 {
-    struct move_terms *terms = store_is_unevictable(e->store, p->db, p->key, p->timed) ? q->terms : NULL;
-    size_t size = wire_item_size(p);
+    struct move_terms *terms = store_is_unevictable(e->store, item->db, item->key, item->timed) ? q->terms : NULL;
+    size_t size = wire_item_size(item);
     enum taken_what what = decide(terms, size, sent + (q->terms != NULL ? q->terms->pinned : 0));
     bool pins = q->terms != NULL && q->terms->may_pin && e->blob != NULL && !e->packed &&
-                p->value.len >= PINNED_MIN;
+                item->value.len >= PINNED_MIN;
     uint8_t *to;
 
     if (what != TAKEN_WIRE_ITEM)
         return what;
-    if ((to = out_room(out, 1 + size - (pins ? p->value.len : 0))) == NULL)
+    if ((to = out_room(out, 1 + size - (pins ? item->value.len : 0))) == NULL)
         return TAKEN_LATER;
     *to = TAKEN_WIRE_ITEM;
     if (q->terms != NULL)
         *to |= (uint8_t)(store_edit_rank(e) << TAKEN_RANK_SHIFT | (terms != NULL ? TAKEN_UNEVICTABLE : 0));
-    out_commit(out, (pins ? wire_item_put_head : wire_item_put)(to + 1, p));
+    out_commit(out, (pins ? wire_item_put_head : wire_item_put)(to + 1, item));
     if (pins) { /* the item leaves the clients' databases, so nothing changes it any more */
         blob_pin(e->blob);
         blob_set_moving(e->blob, true);
-        out_blob(out, e->blob, p->value);
-        out_commit(out, wire_item_put_tail(out_room(out, size - p->value.len), p));
-        q->terms->pinned += p->value.len;
+        out_blob(out, e->blob, item->value);
+        out_commit(out, wire_item_put_tail(out_room(out, size - item->value.len), item));
+        q->terms->pinned += item->value.len;
     }
     if (terms != NULL) {
         terms->room -= size;

@@ -93,24 +93,24 @@ struct moves *moves_new(void)
     return ms;
 }
 
-static void forget_donor(struct moves *ms, struct donor *g)
+static void forget_donor(struct moves *ms, struct donor *d)
 {
     struct move *next;
 
-    for (struct move *m = g->moves; m != NULL; m = next) {
+    for (struct move *m = d->moves; m != NULL; m = next) {
         CHECK(m->is_finished);
         next = m->next;
         free(m);
     }
-    LL_DELETE(ms->donors, g);
-    free(g);
+    LL_DELETE(ms->donors, d);
+    free(d);
     atomic_store(&ms->has_donors, ms->donors != NULL);
 }
 
 static void forget_fence_counts(struct moves *ms)
 {
-    for (struct fenced *s; (s = ms->fenced) != NULL; free(s))
-        ms->fenced = s->next;
+    for (struct fenced *fenced; (fenced = ms->fenced) != NULL; free(fenced))
+        ms->fenced = fenced->next;
 }
 
 void moves_free(struct moves **moves)
@@ -292,20 +292,20 @@ static uint64_t group_of_items(const struct worker *w)
 /* Advances the floor past the finished moves whose items are committed. A node without serving leases counts
  * everything as committed, although its standby may take over without these items. The caller holds the
  * lock. */
-static void remove_settled(struct server *server, struct donor *g)
+static void remove_settled(struct server *server, struct donor *d)
 {
     uint64_t settled = journal_committed(server->journal);
     uint64_t valid = UINT64_MAX; /* a term that was checked; this saves reading the clocks for each move */
     struct move *m;
 
-    while ((m = g->moves) != NULL && m->is_finished && !m->is_given_up && m->group <= settled) {
+    while ((m = d->moves) != NULL && m->is_finished && !m->is_given_up && m->group <= settled) {
         if (m->term != valid && serving_is_over(&server->serving, m->term))
             doubt(moves_of(server), m->number);
         else
             valid = m->term;
-        DL_DELETE(g->moves, m);
+        DL_DELETE(d->moves, m);
         free(m);
-        g->is_owed = g->may_keep = true;
+        d->is_owed = d->may_keep = true;
     }
 }
 
@@ -321,10 +321,10 @@ bool move_has_committed(struct server *server, const struct node_id *donor, uint
     uint64_t settled = journal_committed(server->journal);
     LOCKED(&moves_of(server)->lock);
 
-    for (const struct donor *g = moves_of(server)->donors; g != NULL; g = g->next) {
-        if (!g->retains || !node_id_equals(&g->id, donor))
+    for (const struct donor *d = moves_of(server)->donors; d != NULL; d = d->next) {
+        if (!d->retains || !node_id_equals(&d->id, donor))
             continue;
-        for (const struct move *m = g->moves; m != NULL && m->number <= last; m = m->next) {
+        for (const struct move *m = d->moves; m != NULL && m->number <= last; m = m->next) {
             if (m->options.kind == PEER_TAKE && (!m->is_finished || m->group > settled))
                 return false;
         }
@@ -334,19 +334,19 @@ bool move_has_committed(struct server *server, const struct node_id *donor, uint
 
 static struct fenced *fenced_of(const struct moves *ms, const struct holder *donor)
 {
-    struct fenced *s = ms->fenced;
+    struct fenced *fenced = ms->fenced;
 
-    while (s != NULL && !holder_equals(&s->donor, donor))
-        s = s->next;
-    return s;
+    while (fenced != NULL && !holder_equals(&fenced->donor, donor))
+        fenced = fenced->next;
+    return fenced;
 }
 
 uint32_t move_fence_count_of(struct server *server, const struct holder *donor)
 {
     LOCKED(&moves_of(server)->lock);
-    const struct fenced *s = fenced_of(moves_of(server), donor);
+    const struct fenced *fenced = fenced_of(moves_of(server), donor);
 
-    return s != NULL ? s->fence_count : 0;
+    return fenced != NULL ? fenced->fence_count : 0;
 }
 
 void move_forget_fence_counts(struct server *server)
@@ -356,21 +356,21 @@ void move_forget_fence_counts(struct server *server)
 }
 
 /* Returns false if memory is short. */
-static bool note_fence_count(struct moves *ms, const struct donor *g, uint32_t fence_count)
+static bool note_fence_count(struct moves *ms, const struct donor *d, uint32_t fence_count)
 {
-    struct holder donor = {g->id, g->boots};
-    struct fenced *s;
+    struct holder donor = {d->id, d->boots};
+    struct fenced *fenced;
 
     if (fence_count == 0)
         return true;
     LOCKED(&ms->lock);
-    if ((s = fenced_of(ms, &donor)) == NULL && (s = calloc(1, sizeof *s)) != NULL) {
-        s->donor = donor;
-        LL_PREPEND(ms->fenced, s);
+    if ((fenced = fenced_of(ms, &donor)) == NULL && (fenced = calloc(1, sizeof *fenced)) != NULL) {
+        fenced->donor = donor;
+        LL_PREPEND(ms->fenced, fenced);
     }
-    if (s != NULL && fence_count > s->fence_count)
-        s->fence_count = fence_count;
-    return s != NULL;
+    if (fenced != NULL && fence_count > fenced->fence_count)
+        fenced->fence_count = fence_count;
+    return fenced != NULL;
 }
 
 struct dropped {
@@ -389,9 +389,9 @@ static bool is_dropped(void *arg, uint8_t db, struct slice name, const struct no
 
 /* The donor has answered a question with this floor, so neither it nor its standby has those items any
  * more. */
-static void forget_arrivals(struct worker *w, const struct donor *g, uint64_t floor)
+static void forget_arrivals(struct worker *w, const struct donor *donor, uint64_t floor)
 {
-    struct dropped d = {node_id_mark(&g->id), floor, moves_of(w->server)};
+    struct dropped d = {node_id_mark(&donor->id), floor, moves_of(w->server)};
 
     notes_remove_some(w->server, w->exec.local, NOTE_ARRIVED, is_dropped, &d);
 }
@@ -417,20 +417,20 @@ static void leave(struct worker *w)
 }
 
 /* Returns the donor's index in the worker's routes, or NOBODY if its process has ended. */
-static uint16_t member_of(const struct worker *w, const struct donor *g)
+static uint16_t member_of(const struct worker *w, const struct donor *d)
 {
     const struct view *view = w->routes.routes->view;
-    uint16_t member = view_find(view, &g->id);
+    uint16_t member = view_find(view, &d->id);
 
-    return view_lives(view, member) && view->members[member].incarnation >> BOOTS_SHIFT == g->boots ? member
+    return view_lives(view, member) && view->members[member].incarnation >> BOOTS_SHIFT == d->boots ? member
                                                                                                     : NOBODY;
 }
 
 /* Writes the first MOVE_RECEIPT bytes of a MOVE. The caller holds the lock. */
-static uint8_t *put_receipt(struct server *server, struct donor *g, uint8_t *to, uint64_t *floor)
+static uint8_t *put_receipt(struct server *server, struct donor *d, uint8_t *to, uint64_t *floor)
 {
-    remove_settled(server, g);
-    *floor = g->moves != NULL ? g->moves->number : moves_of(server)->last + 1;
+    remove_settled(server, d);
+    *floor = d->moves != NULL ? d->moves->number : moves_of(server)->last + 1;
     return number_put(number_put(to, joint_keys_process(server->joint_keys), 8), *floor, 8);
 }
 
@@ -495,20 +495,20 @@ static bool add(struct moves *ms, struct move *m, const struct view_member *memb
 {
     uint64_t boots = member->incarnation >> BOOTS_SHIFT;
     LOCKED(&ms->lock);
-    struct donor *g = ms->donors;
+    struct donor *d = ms->donors;
 
-    while (g != NULL && (g->boots != boots || !node_id_equals(&g->id, &member->id)))
-        g = g->next;
-    if (g == NULL) {
-        if ((g = malloc(sizeof *g)) == NULL)
+    while (d != NULL && (d->boots != boots || !node_id_equals(&d->id, &member->id)))
+        d = d->next;
+    if (d == NULL) {
+        if ((d = malloc(sizeof *d)) == NULL)
             return false;
-        *g = (struct donor){.id = member->id, .boots = boots};
-        LL_PREPEND(ms->donors, g);
+        *d = (struct donor){.id = member->id, .boots = boots};
+        LL_PREPEND(ms->donors, d);
         atomic_store(&ms->has_donors, true);
     }
-    m->donor = g;
+    m->donor = d;
     m->number = ++ms->last;
-    DL_APPEND(g->moves, m);
+    DL_APPEND(d->moves, m);
     return true;
 }
 
@@ -534,15 +534,15 @@ uint64_t move_begin(struct worker *w, uint16_t donor, struct slice body, const s
 
 /* ---- answers ---- */
 
-static bool cut_fence_count(struct worker *w, const struct donor *g, struct slice *bytes, uint64_t floor)
+static bool cut_fence_count(struct worker *w, const struct donor *d, struct slice *bytes, uint64_t floor)
 {
     if (bytes->len < MOVE_FENCE_COUNT ||
-        !note_fence_count(moves_of(w->server), g, (uint32_t)number_get(bytes->data, MOVE_FENCE_COUNT)))
+        !note_fence_count(moves_of(w->server), d, (uint32_t)number_get(bytes->data, MOVE_FENCE_COUNT)))
         return false;
     bytes->data += MOVE_FENCE_COUNT;
     bytes->len -= MOVE_FENCE_COUNT;
     if (!w->exec.alone) /* a script would delay the records */
-        forget_arrivals(w, g, floor);
+        forget_arrivals(w, d, floor);
     return true;
 }
 
@@ -666,8 +666,8 @@ static struct move *collect(const struct worker *w, bool *some_are_late)
     struct move *due = NULL;
     LOCKED(&ms->lock);
 
-    for (const struct donor *g = ms->donors; g != NULL; g = g->next) {
-        for (struct move *m = g->moves; m != NULL; m = m->next) {
+    for (const struct donor *d = ms->donors; d != NULL; d = d->next) {
+        for (struct move *m = d->moves; m != NULL; m = m->next) {
             if (m->worker == w && m->is_finished && m->group == UINT64_MAX)
                 m->group = group;
             if (m->worker != w || m->is_finished)
@@ -740,7 +740,7 @@ static void on_receipt(void *arg, struct call *call, const struct call_answer *a
 }
 
 /* The caller holds the lock. */
-static void send_receipt(struct worker *w, struct donor *g, uint16_t member)
+static void send_receipt(struct worker *w, struct donor *d, uint16_t member)
 {
     struct receipt *r = malloc(sizeof *r);
     struct call_options o = {
@@ -749,14 +749,14 @@ static void send_receipt(struct worker *w, struct donor *g, uint16_t member)
 
     if (r == NULL)
         return;
-    *r = (struct receipt){.worker = w, .donor = g};
-    put_receipt(w->server, g, body, &r->floor);
+    *r = (struct receipt){.worker = w, .donor = d};
+    put_receipt(w->server, d, body, &r->floor);
     number_put(body + MOVE_RECEIPT, moves_of(w->server)->doubt, MOVE_DOUBT);
-    g->is_told =
-        call_message(w, member, (struct slice){body, g->retains ? sizeof body : MOVE_RECEIPT}, &o) != NULL;
-    g->is_owed = !g->is_told;
-    g->may_keep = g->moves != NULL;
-    if (!g->is_told)
+    d->is_told =
+        call_message(w, member, (struct slice){body, d->retains ? sizeof body : MOVE_RECEIPT}, &o) != NULL;
+    d->is_owed = !d->is_told;
+    d->may_keep = d->moves != NULL;
+    if (!d->is_told)
         free(r);
 }
 
@@ -771,16 +771,16 @@ static void on_given_up(void *arg, struct call *call, const struct call_answer *
 }
 
 /* Tells the donor that the answer at the floor was lost. The caller holds the lock. */
-static void send_given_up(struct worker *w, struct donor *g, uint16_t member)
+static void send_given_up(struct worker *w, struct donor *d, uint16_t member)
 {
-    struct move *m = g->moves;
+    struct move *m = d->moves;
     struct call_options o = {.kind = PEER_MOVE, .max_wait_ms = MAX_WAIT_MS, .done = on_given_up, .arg = m};
     uint8_t body[MOVE_GIVEN_UP] = {0};
 
     m->worker = w; /* the one that has begun the move may end before this call */
     number_put(number_put(body, joint_keys_process(w->server->joint_keys), 8), m->number, 8);
     if (member != NOBODY)
-        g->is_told = call_message(w, member, (struct slice){body, sizeof body}, &o) != NULL;
+        d->is_told = call_message(w, member, (struct slice){body, sizeof body}, &o) != NULL;
     else if (since(w->steady, m->until).ms > REPLY_CACHE_KEPT_MS)
         m->is_given_up = false;
 }
@@ -792,19 +792,19 @@ static void send_receipts(struct worker *w)
     struct donor *next;
     LOCKED(&ms->lock);
 
-    for (struct donor *g = ms->donors; g != NULL; g = next) {
-        uint16_t member = member_of(w, g);
+    for (struct donor *d = ms->donors; d != NULL; d = next) {
+        uint16_t member = member_of(w, d);
 
-        next = g->next;
-        if (g->is_told)
+        next = d->next;
+        if (d->is_told)
             continue;
-        remove_settled(w->server, g);
-        if (g->moves != NULL && g->moves->is_given_up)
-            send_given_up(w, g, member);
-        else if (g->is_owed && member != NOBODY)
-            send_receipt(w, g, member);
-        else if (g->moves == NULL)
-            forget_donor(ms, g);
+        remove_settled(w->server, d);
+        if (d->moves != NULL && d->moves->is_given_up)
+            send_given_up(w, d, member);
+        else if (d->is_owed && member != NOBODY)
+            send_receipt(w, d, member);
+        else if (d->moves == NULL)
+            forget_donor(ms, d);
     }
 }
 
@@ -841,8 +841,8 @@ uint64_t move_that_brings(struct worker *w, enum peer_kind kind, const struct ke
     struct gate_keys keys = {.len = 1, .hashes = {key->hash}};
     LOCKED(&ms->lock);
 
-    for (const struct donor *g = ms->donors; g != NULL; g = g->next) {
-        for (const struct move *m = g->moves; m != NULL; m = m->next) {
+    for (const struct donor *d = ms->donors; d != NULL; d = d->next) {
+        for (const struct move *m = d->moves; m != NULL; m = m->next) {
             if (m->options.kind == kind && !m->is_stored &&
                 move_names_some(w, kind, (struct slice){m->body, m->len}, &keys))
                 return m->number;
@@ -856,8 +856,8 @@ static struct move *find_open(struct moves *ms, uint64_t number)
 {
     LOCKED(&ms->lock);
 
-    for (const struct donor *g = ms->donors; g != NULL; g = g->next) {
-        for (struct move *m = g->moves; m != NULL; m = m->next) {
+    for (const struct donor *d = ms->donors; d != NULL; d = d->next) {
+        for (struct move *m = d->moves; m != NULL; m = m->next) {
             if (m->number == number)
                 return m->is_stored ? NULL : m;
         }

@@ -40,14 +40,14 @@ struct reply_cache *reply_cache_new(void)
     return all;
 }
 
-static void drop(struct asker *a, struct cached_reply *s)
+static void drop(struct asker *a, struct cached_reply *reply)
 {
-    CHECK(a->bytes >= s->len && a->unevictable >= s->load.unevictable);
-    a->bytes -= s->len;
-    a->unevictable -= s->load.unevictable;
-    DL_DELETE(a->reply_cache, s);
-    out_free(&s->bytes);
-    free(s);
+    CHECK(a->bytes >= reply->len && a->unevictable >= reply->load.unevictable);
+    a->bytes -= reply->len;
+    a->unevictable -= reply->load.unevictable;
+    DL_DELETE(a->reply_cache, reply);
+    out_free(&reply->bytes);
+    free(reply);
 }
 
 static void forget(struct reply_cache *all, struct asker *a)
@@ -83,11 +83,11 @@ static struct asker *asker_of(const struct reply_cache *all, uint64_t process)
  * search begins at the end. */
 static struct cached_reply *last_up_to(const struct asker *a, uint64_t number)
 {
-    struct cached_reply *s = a->reply_cache != NULL ? a->reply_cache->prev : NULL;
+    struct cached_reply *reply = a->reply_cache != NULL ? a->reply_cache->prev : NULL;
 
-    while (s != NULL && s->number > number)
-        s = s != a->reply_cache ? s->prev : NULL;
-    return s;
+    while (reply != NULL && reply->number > number)
+        reply = reply != a->reply_cache ? reply->prev : NULL;
+    return reply;
 }
 
 void reply_cache_confirm(struct reply_cache *all, uint64_t process, uint64_t floor, instant now)
@@ -108,13 +108,13 @@ void reply_cache_confirm(struct reply_cache *all, uint64_t process, uint64_t flo
         drop(a, a->reply_cache);
 }
 
-static enum cached_reply_state repeat(const struct cached_reply *s, struct out *out,
+static enum cached_reply_state repeat(const struct cached_reply *reply, struct out *out,
                                       struct cached_reply_news *news)
 {
-    if (s->len == 0)
-        return s->is_written ? CACHED_REPLY_OVER : CACHED_REPLY_LATER;
-    out_share(out, &s->bytes);
-    news->began = s->began;
+    if (reply->len == 0)
+        return reply->is_written ? CACHED_REPLY_OVER : CACHED_REPLY_LATER;
+    out_share(out, &reply->bytes);
+    news->began = reply->began;
     return CACHED_REPLY_AGAIN;
 }
 
@@ -146,18 +146,18 @@ static void keep(struct reply_cache *all, struct cached_reply_id id, struct out 
 {
     LOCKED(&all->lock);
     struct asker *a = asker_of(all, id.process);
-    struct cached_reply *s = a != NULL ? last_up_to(a, id.number) : NULL;
+    struct cached_reply *reply = a != NULL ? last_up_to(a, id.number) : NULL;
 
-    if (s == NULL || s->number != id.number) { /* the asking node has given up meanwhile */
+    if (reply == NULL || reply->number != id.number) { /* the asking node has given up meanwhile */
         out_free(bytes);
         return;
     }
-    CHECK(!s->is_written);
-    s->is_written = true;
-    s->bytes = *bytes;
-    s->len = out_pending(bytes);
-    s->load = load;
-    a->bytes += s->len;
+    CHECK(!reply->is_written);
+    reply->is_written = true;
+    reply->bytes = *bytes;
+    reply->len = out_pending(bytes);
+    reply->load = load;
+    a->bytes += reply->len;
     a->unevictable += load.unevictable;
 }
 
@@ -175,13 +175,13 @@ uint64_t reply_cache_write_off(struct reply_cache *all, struct cached_reply_id i
 {
     LOCKED(&all->lock);
     struct asker *a = asker_of(all, id.process);
-    struct cached_reply *s = a != NULL ? last_up_to(a, id.number) : NULL;
+    struct cached_reply *reply = a != NULL ? last_up_to(a, id.number) : NULL;
     uint64_t lost;
 
-    if (s == NULL || s->number != id.number)
+    if (reply == NULL || reply->number != id.number)
         return 0;
-    lost = s->load.last_copies;
-    s->load.last_copies = 0;
+    lost = reply->load.last_copies;
+    reply->load.last_copies = 0;
     return lost;
 }
 
@@ -192,11 +192,11 @@ uint64_t reply_cache_write_off_ended(struct reply_cache *all,
     LOCKED(&all->lock);
 
     for (const struct asker *a = all->askers; a != NULL; a = a->next) {
-        for (struct cached_reply *s = a->reply_cache; s != NULL; s = s->next) {
-            if (s->load.last_copies == 0 || !has_ended(arg, &s->load.recipient))
+        for (struct cached_reply *reply = a->reply_cache; reply != NULL; reply = reply->next) {
+            if (reply->load.last_copies == 0 || !has_ended(arg, &reply->load.recipient))
                 continue;
-            lost += s->load.last_copies;
-            s->load.last_copies = 0;
+            lost += reply->load.last_copies;
+            reply->load.last_copies = 0;
         }
     }
     return lost;
@@ -207,8 +207,8 @@ bool reply_cache_is_open(struct reply_cache *all, instant since)
     LOCKED(&all->lock);
 
     for (const struct asker *a = all->askers; a != NULL; a = a->next) {
-        for (const struct cached_reply *s = a->reply_cache; s != NULL; s = s->next) {
-            if (!is_before(s->began, since))
+        for (const struct cached_reply *reply = a->reply_cache; reply != NULL; reply = reply->next) {
+            if (!is_before(reply->began, since))
                 return true;
         }
     }
@@ -219,8 +219,8 @@ static uint64_t last_copies_for(const struct asker *a)
 {
     uint64_t count = 0;
 
-    for (const struct cached_reply *s = a->reply_cache; s != NULL; s = s->next)
-        count += s->load.last_copies;
+    for (const struct cached_reply *reply = a->reply_cache; reply != NULL; reply = reply->next)
+        count += reply->load.last_copies;
     return count;
 }
 

@@ -21,27 +21,27 @@ struct retention {
 
 struct retention *retention_new(void)
 {
-    struct retention *f = calloc(1, sizeof *f);
+    struct retention *r = calloc(1, sizeof *r);
 
-    if (f == NULL)
+    if (r == NULL)
         return NULL;
-    pthread_mutex_init(&f->confirming, NULL);
+    pthread_mutex_init(&r->confirming, NULL);
     for (unsigned i = 0; i < STRIPES; i++)
-        pthread_mutex_init(&f->stripes[i], NULL);
-    return f;
+        pthread_mutex_init(&r->stripes[i], NULL);
+    return r;
 }
 
 void retention_free(struct retention **retention)
 {
-    struct retention *f = *retention;
+    struct retention *r = *retention;
 
     *retention = NULL;
-    if (f == NULL)
+    if (r == NULL)
         return;
-    pthread_mutex_destroy(&f->confirming);
+    pthread_mutex_destroy(&r->confirming);
     for (unsigned i = 0; i < STRIPES; i++)
-        pthread_mutex_destroy(&f->stripes[i]);
-    free(f);
+        pthread_mutex_destroy(&r->stripes[i]);
+    free(r);
 }
 
 pthread_mutex_t *retention_lock(const struct server *server, const struct key *key)
@@ -251,13 +251,13 @@ static void confirm(struct worker *w, const struct key *key, struct confirmation
 
 void retention_confirm(struct worker *w, uint64_t process, uint64_t floor, uint64_t doubt)
 {
-    struct retention *f = w->server->handover->retention;
+    struct retention *r = w->server->handover->retention;
     struct keep_notes *seen = store_keep_notes(w->exec.local);
     struct confirmation c = {process, floor};
     struct out names = {0};
     struct slice name;
     uint8_t db;
-    LOCKED(&f->confirming);
+    LOCKED(&r->confirming);
     size_t count = notes_select(w->server->notes, NOTE_SHIPPED, is_finished, &c, SIZE_MAX, &names);
 
     for (struct slice list = {names.data, names.len}; key_name_cut(&list, &db, &name);) {
@@ -267,9 +267,9 @@ void retention_confirm(struct worker *w, uint64_t process, uint64_t floor, uint6
     }
     out_free(&names);
     if (count > 0)
-        f->last_drop = journal_last(w->server->journal);
-    if (f->last_drop > seen->seen && f->last_drop > journal_committed(w->server->journal))
-        seen->seen = f->last_drop;
+        r->last_drop = journal_last(w->server->journal);
+    if (r->last_drop > seen->seen && r->last_drop > journal_committed(w->server->journal))
+        seen->seen = r->last_drop;
 }
 
 /* ---- the standby's copies ---- */

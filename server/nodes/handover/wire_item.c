@@ -35,16 +35,16 @@ static uint64_t get(const uint8_t **from, unsigned bytes)
     return value;
 }
 
-static unsigned flags_of(const struct wire_item *p)
+static unsigned flags_of(const struct wire_item *item)
 {
-    return (p->timed ? TIMED : 0) | (p->grace_ms != 0 || p->fill_ms != 0 ? HERDED : 0) |
-           (p->leased ? LEASED : 0) | (p->cas != 0 ? CAS : 0) | (p->key_binary ? KEY_BINARY : 0) |
-           (p->clock_ms != 0 ? CLOCK : 0) | (p->age_ms != 0 ? AGED : 0);
+    return (item->timed ? TIMED : 0) | (item->grace_ms != 0 || item->fill_ms != 0 ? HERDED : 0) |
+           (item->leased ? LEASED : 0) | (item->cas != 0 ? CAS : 0) | (item->key_binary ? KEY_BINARY : 0) |
+           (item->clock_ms != 0 ? CLOCK : 0) | (item->age_ms != 0 ? AGED : 0);
 }
 
-static unsigned tags_of(const struct wire_item *p)
+static unsigned tags_of(const struct wire_item *item)
 {
-    return p->tags.len + p->brief;
+    return item->tags.len + item->brief;
 }
 
 static size_t rest_of(unsigned flags)
@@ -53,107 +53,107 @@ static size_t rest_of(unsigned flags)
            (flags & CAS ? 8u : 0) + (flags & CLOCK ? 8u : 0) + (flags & AGED ? 4u : 0);
 }
 
-size_t wire_item_size(const struct wire_item *p)
+size_t wire_item_size(const struct wire_item *item)
 {
-    return FIXED + p->key.len + p->value.len + rest_of(flags_of(p)) + tags_of(p) * 8;
+    return FIXED + item->key.len + item->value.len + rest_of(flags_of(item)) + tags_of(item) * 8;
 }
 
-uint8_t *wire_item_put_head(uint8_t *to, const struct wire_item *p)
+uint8_t *wire_item_put_head(uint8_t *to, const struct wire_item *item)
 {
-    unsigned flags = flags_of(p);
+    unsigned flags = flags_of(item);
 
-    to = number_put(to, p->db, 1);
-    to = number_put(to, p->state, 1);
+    to = number_put(to, item->db, 1);
+    to = number_put(to, item->state, 1);
     to = number_put(to, flags, 1);
-    to = number_put(to, tags_of(p), 1);
-    to = number_put(to, p->key.len, 2);
-    to = number_put(to, p->value.len, 4);
-    to = number_put(to, p->flags, 4);
-    if (p->key.len > 0)
-        memcpy(to, p->key.data, p->key.len);
-    return to + p->key.len;
+    to = number_put(to, tags_of(item), 1);
+    to = number_put(to, item->key.len, 2);
+    to = number_put(to, item->value.len, 4);
+    to = number_put(to, item->flags, 4);
+    if (item->key.len > 0)
+        memcpy(to, item->key.data, item->key.len);
+    return to + item->key.len;
 }
 
-uint8_t *wire_item_put_tail(uint8_t *to, const struct wire_item *p)
+uint8_t *wire_item_put_tail(uint8_t *to, const struct wire_item *item)
 {
-    unsigned flags = flags_of(p);
+    unsigned flags = flags_of(item);
 
     if (flags & TIMED)
-        to = number_put(to, (uint64_t)p->left_ms, 8);
+        to = number_put(to, (uint64_t)item->left_ms, 8);
     if (flags & HERDED) {
-        to = number_put(to, p->grace_ms, 4);
-        to = number_put(to, p->fill_ms, 4);
+        to = number_put(to, item->grace_ms, 4);
+        to = number_put(to, item->fill_ms, 4);
     }
     if (flags & LEASED) {
-        to = number_put(to, p->token, 8);
-        to = number_put(to, p->lease_ms, 4);
-        to = number_put(to, p->granted_ms_ago, 4);
+        to = number_put(to, item->token, 8);
+        to = number_put(to, item->lease_ms, 4);
+        to = number_put(to, item->granted_ms_ago, 4);
     }
     if (flags & CAS)
-        to = number_put(to, p->cas, 8);
+        to = number_put(to, item->cas, 8);
     if (flags & CLOCK)
-        to = number_put(to, (uint64_t)p->clock_ms, 8);
+        to = number_put(to, (uint64_t)item->clock_ms, 8);
     if (flags & AGED)
-        to = number_put(to, p->age_ms, 4);
-    for (unsigned i = 0; i < p->tags.len; i++)
-        to = number_put(to, p->tags.tags[i], 8);
-    if (p->brief)
+        to = number_put(to, item->age_ms, 4);
+    for (unsigned i = 0; i < item->tags.len; i++)
+        to = number_put(to, item->tags.tags[i], 8);
+    if (item->brief)
         to = number_put(to, BRIEF_TAG, 8);
     return to;
 }
 
-uint8_t *wire_item_put(uint8_t *to, const struct wire_item *p)
+uint8_t *wire_item_put(uint8_t *to, const struct wire_item *item)
 {
-    to = wire_item_put_head(to, p);
-    if (p->value.len > 0)
-        memcpy(to, p->value.data, p->value.len);
-    return wire_item_put_tail(to + p->value.len, p);
+    to = wire_item_put_head(to, item);
+    if (item->value.len > 0)
+        memcpy(to, item->value.data, item->value.len);
+    return wire_item_put_tail(to + item->value.len, item);
 }
 
-static void get_rest(const uint8_t *at, unsigned flags, struct wire_item *p)
+static void get_rest(const uint8_t *at, unsigned flags, struct wire_item *item)
 {
-    p->timed = flags & TIMED;
-    p->leased = flags & LEASED;
-    p->key_binary = flags & KEY_BINARY;
+    item->timed = flags & TIMED;
+    item->leased = flags & LEASED;
+    item->key_binary = flags & KEY_BINARY;
     if (flags & TIMED)
-        p->left_ms = (int64_t)get(&at, 8);
+        item->left_ms = (int64_t)get(&at, 8);
     if (flags & HERDED) {
-        p->grace_ms = (uint32_t)get(&at, 4);
-        p->fill_ms = (uint32_t)get(&at, 4);
+        item->grace_ms = (uint32_t)get(&at, 4);
+        item->fill_ms = (uint32_t)get(&at, 4);
     }
     if (flags & LEASED) {
-        p->token = get(&at, 8);
-        p->lease_ms = (uint32_t)get(&at, 4);
-        p->granted_ms_ago = (uint32_t)get(&at, 4);
+        item->token = get(&at, 8);
+        item->lease_ms = (uint32_t)get(&at, 4);
+        item->granted_ms_ago = (uint32_t)get(&at, 4);
     }
     if (flags & CAS)
-        p->cas = get(&at, 8);
+        item->cas = get(&at, 8);
     if (flags & CLOCK)
-        p->clock_ms = (int64_t)get(&at, 8);
+        item->clock_ms = (int64_t)get(&at, 8);
     if (flags & AGED)
-        p->age_ms = (uint32_t)get(&at, 4);
-    for (unsigned i = 0; i < p->tags.len; i++)
-        p->tags.tags[i] = get(&at, 8);
+        item->age_ms = (uint32_t)get(&at, 4);
+    for (unsigned i = 0; i < item->tags.len; i++)
+        item->tags.tags[i] = get(&at, 8);
 }
 
 /* Returns false for a wire item that no node would send, and that the store could not keep. */
-static bool is_valid(const struct wire_item *p, unsigned flags)
+static bool is_valid(const struct wire_item *item, unsigned flags)
 {
     const int64_t far = INT64_MAX / 4;
-    bool herded = p->grace_ms != 0 || p->fill_ms != 0;
+    bool herded = item->grace_ms != 0 || item->fill_ms != 0;
 
-    if (p->key.len > STORE_KEY_MAX)
+    if (item->key.len > STORE_KEY_MAX)
         return false;
-    if (p->left_ms > far || p->left_ms < -far || herded != ((flags & HERDED) != 0))
+    if (item->left_ms > far || item->left_ms < -far || herded != ((flags & HERDED) != 0))
         return false;
-    if (p->leased && (p->token == 0 || p->lease_ms == 0 || p->lease_ms > STORE_LEASE_MAX_MS))
+    if (item->leased && (item->token == 0 || item->lease_ms == 0 || item->lease_ms > STORE_LEASE_MAX_MS))
         return false;
-    if (p->clock_ms < 0 || p->clock_ms > far || (p->clock_ms != 0) != ((flags & CLOCK) != 0))
+    if (item->clock_ms < 0 || item->clock_ms > far || (item->clock_ms != 0) != ((flags & CLOCK) != 0))
         return false;
-    return (p->cas != 0) == ((flags & CAS) != 0) && (p->age_ms != 0) == ((flags & AGED) != 0);
+    return (item->cas != 0) == ((flags & CAS) != 0) && (item->age_ms != 0) == ((flags & AGED) != 0);
 }
 
-bool wire_item_take(struct slice *bytes, struct wire_item *p)
+bool wire_item_take(struct slice *bytes, struct wire_item *item)
 {
     const uint8_t *at = bytes->data;
     unsigned flags;
@@ -161,25 +161,25 @@ bool wire_item_take(struct slice *bytes, struct wire_item *p)
 
     if (bytes->len < FIXED)
         return false;
-    *p = (struct wire_item){.db = (uint8_t)get(&at, 1), .state = (uint8_t)get(&at, 1)};
+    *item = (struct wire_item){.db = (uint8_t)get(&at, 1), .state = (uint8_t)get(&at, 1)};
     flags = (unsigned)get(&at, 1);
     if (flags > ALL)
         return false;
-    p->tags.len = (unsigned)get(&at, 1);
-    p->key.len = (size_t)get(&at, 2);
-    p->value.len = (size_t)get(&at, 4);
-    p->flags = (uint32_t)get(&at, 4);
-    size = FIXED + p->key.len + p->value.len + rest_of(flags) + p->tags.len * 8;
+    item->tags.len = (unsigned)get(&at, 1);
+    item->key.len = (size_t)get(&at, 2);
+    item->value.len = (size_t)get(&at, 4);
+    item->flags = (uint32_t)get(&at, 4);
+    size = FIXED + item->key.len + item->value.len + rest_of(flags) + item->tags.len * 8;
     if (bytes->len < size)
         return false;
-    p->brief = p->tags.len > 0 && number_get(bytes->data + size - 8, 8) == BRIEF_TAG;
-    p->tags.len -= p->brief;
-    if (p->tags.len > STORE_TAGS_MAX)
+    item->brief = item->tags.len > 0 && number_get(bytes->data + size - 8, 8) == BRIEF_TAG;
+    item->tags.len -= item->brief;
+    if (item->tags.len > STORE_TAGS_MAX)
         return false;
-    p->key.data = at;
-    p->value.data = at + p->key.len;
-    get_rest(p->value.data + p->value.len, flags, p);
-    if (!is_valid(p, flags))
+    item->key.data = at;
+    item->value.data = at + item->key.len;
+    get_rest(item->value.data + item->value.len, flags, item);
+    if (!is_valid(item, flags))
         return false;
     bytes->data += size;
     bytes->len -= size;
@@ -206,11 +206,11 @@ uint32_t wire_item_age_at(instant created, instant now)
     return created.ms != 0 ? known_age(since(now, created).ms + 1) : 0;
 }
 
-bool wire_item_of(struct store_edit *e, struct wire_item *p)
+bool wire_item_of(struct store_edit *e, struct wire_item *item)
 {
     if (!e->found && !e->graced)
         return false;
-    *p = (struct wire_item){.key = {e->key.data, e->key.len},
+    *item = (struct wire_item){.key = {e->key.data, e->key.len},
                             .value = store_edit_value(e),
                             .db = e->key.db,
                             .state = e->state,
@@ -222,84 +222,84 @@ bool wire_item_of(struct store_edit *e, struct wire_item *p)
                             .grace_ms = e->herd.grace_ms,
                             .fill_ms = e->herd.fill_ms,
                             .cas = e->cas};
-    store_edit_tags(e, &p->tags);
-    p->age_ms = wire_item_age_at(store_edit_created(e), e->now);
+    store_edit_tags(e, &item->tags);
+    item->age_ms = wire_item_age_at(store_edit_created(e), e->now);
     if (state_is_collection(e->state) &&
         collection_next_due(store_edit_value(e).data, store_edit_value(e).len) != HASHED_NEVER)
-        p->clock_ms = e->now.ms;
-    if (p->timed)
-        p->left_ms = since(e->expires, e->now).ms;
-    if (p->leased) {
-        p->token = e->herd.token;
-        p->lease_ms = e->herd.length_ms;
-        p->granted_ms_ago = bounded(since(store_edit_steady(e), e->herd.granted).ms);
+        item->clock_ms = e->now.ms;
+    if (item->timed)
+        item->left_ms = since(e->expires, e->now).ms;
+    if (item->leased) {
+        item->token = e->herd.token;
+        item->lease_ms = e->herd.length_ms;
+        item->granted_ms_ago = bounded(since(store_edit_steady(e), e->herd.granted).ms);
     }
     return true;
 }
 
-void wire_item_age(struct wire_item *p, span passed)
+void wire_item_age(struct wire_item *item, span passed)
 {
-    if (p->timed)
-        p->left_ms -= passed.ms;
-    if (p->clock_ms != 0)
-        p->clock_ms += passed.ms;
-    if (p->age_ms != 0)
-        p->age_ms = known_age(p->age_ms + passed.ms);
-    if (p->leased) {
-        int64_t ago = p->granted_ms_ago + passed.ms;
+    if (item->timed)
+        item->left_ms -= passed.ms;
+    if (item->clock_ms != 0)
+        item->clock_ms += passed.ms;
+    if (item->age_ms != 0)
+        item->age_ms = known_age(item->age_ms + passed.ms);
+    if (item->leased) {
+        int64_t ago = item->granted_ms_ago + passed.ms;
 
-        p->granted_ms_ago = ago < STORE_LEASE_MAX_MS ? bounded(ago) : STORE_LEASE_MAX_MS;
+        item->granted_ms_ago = ago < STORE_LEASE_MAX_MS ? bounded(ago) : STORE_LEASE_MAX_MS;
     }
 }
 
-static bool is_out_of_time(const struct wire_item *p)
+static bool is_out_of_time(const struct wire_item *item)
 {
-    return p->timed && p->left_ms + (int64_t)p->grace_ms <= 0;
+    return item->timed && item->left_ms + (int64_t)item->grace_ms <= 0;
 }
 
-bool wire_item_has_expired(const struct wire_item *p)
+bool wire_item_has_expired(const struct wire_item *item)
 {
-    return is_out_of_time(p) && state_exists(p->state);
+    return is_out_of_time(item) && state_exists(item->state);
 }
 
-bool wire_item_is_spent(const struct wire_item *p)
+bool wire_item_is_spent(const struct wire_item *item)
 {
-    return p->is_spendable && p->value.len >= SPENT_BUFFER_MIN;
+    return item->is_spendable && item->value.len >= SPENT_BUFFER_MIN;
 }
 
-enum store_status wire_item_build(struct wire_item *p, instant now)
+enum store_status wire_item_build(struct wire_item *item, instant now)
 {
-    bool is_collection = state_is_collection(p->state), is_valid = true;
-    size_t size = !is_collection                ? p->value.len
-                  : p->state == ITEM_COLLECTION ? collection_arrival_size(p->value)
+    bool is_collection = state_is_collection(item->state), is_valid = true;
+    size_t size = !is_collection                ? item->value.len
+                  : item->state == ITEM_COLLECTION ? collection_arrival_size(item->value)
                                                 : 0;
     struct spent_pages *spent;
 
     if (size == 0)
         return STORE_TOO_BIG;
-    if (wire_item_is_spent(p) && p->received != NULL)
-        blob_note_spent(p->received, p->value.len);
-    if ((p->built = is_collection ? blob_new_with_room(size) : blob_new(size)) == NULL)
+    if (wire_item_is_spent(item) && item->received != NULL)
+        blob_note_spent(item->received, item->value.len);
+    if ((item->built = is_collection ? blob_new_with_room(size) : blob_new(size)) == NULL)
         return STORE_NO_SPACE;
-    blob_set_moving(p->built, p->is_spendable);
-    spent = p->is_spendable ? spent_pages_new(p->value) : NULL;
+    blob_set_moving(item->built, item->is_spendable);
+    spent = item->is_spendable ? spent_pages_new(item->value) : NULL;
     if (is_collection)
-        is_valid = collection_arrive_spending(p->built->data, size, p->value,
-                                              p->clock_ms != 0 ? now.ms - p->clock_ms : 0, spent);
+        is_valid = collection_arrive_spending(item->built->data, size, item->value,
+                                              item->clock_ms != 0 ? now.ms - item->clock_ms : 0, spent);
     else
-        spent_pages_copy(spent, p->built->data, p->value);
+        spent_pages_copy(spent, item->built->data, item->value);
     spent_pages_free(&spent);
     return is_valid ? STORE_OK : STORE_TOO_BIG;
 }
 
 /* Gets the value for `v`: the one that was built ahead, or a new one. */
-static enum store_status take_built(const struct wire_item *p, instant now, struct store_value *v)
+static enum store_status take_built(const struct wire_item *item, instant now, struct store_value *v)
 {
-    struct wire_item building = *p;
+    struct wire_item building = *item;
     enum store_status status = STORE_OK;
 
-    if (p->built != NULL)
-        blob_pin(p->built);
+    if (item->built != NULL)
+        blob_pin(item->built);
     else
         status = wire_item_build(&building, now);
     v->backing = building.built;
@@ -309,69 +309,69 @@ static enum store_status take_built(const struct wire_item *p, instant now, stru
 }
 
 /* The node may be above its limit, or the item may have left it when it was. */
-static enum store_status put_handed(struct store_edit *e, const struct wire_item *p,
+static enum store_status put_handed(struct store_edit *e, const struct wire_item *item,
                                     const struct store_value *v)
 {
-    bool is_unevictable = store_is_unevictable(e->store, p->db, p->key, p->timed);
-    bool is_duplicate = !p->trip.is_local || store_hides_database(e->store, p->db);
+    bool is_unevictable = store_is_unevictable(e->store, item->db, item->key, item->timed);
+    bool is_duplicate = !item->trip.is_local || store_hides_database(e->store, item->db);
     enum overdraft before = store_overdraw(e->local, is_unevictable ? OVERDRAFT_WHOLE : OVERDRAFT_QUARTER);
     enum store_status status;
 
-    if (is_duplicate && store_keeps(e->store, p->db, p->key))
-        store_expect_duplicate(e->store, store_key(e->store, p->key).hash, v->head.len, e->now);
+    if (is_duplicate && store_keeps(e->store, item->db, item->key))
+        store_expect_duplicate(e->store, store_key(e->store, item->key).hash, v->head.len, e->now);
     status = store_edit_put(e, v);
     store_overdraw(e->local, before);
     return status;
 }
 
-enum store_status wire_item_store(struct store *store, struct store_local *local, const struct wire_item *p,
+enum store_status wire_item_store(struct store *store, struct store_local *local, const struct wire_item *item,
                                   instant now, uint64_t settled, const _Atomic bool *refused)
 {
-    struct key key = store_key_in(store, p->db, p->key);
-    struct store_value v = {.head = p->value,
-                            .flags = p->flags,
-                            .state = p->state,
-                            .key_binary = p->key_binary,
-                            .brief = p->brief,
-                            .cas = p->cas,
-                            .tags = &p->tags,
+    struct key key = store_key_in(store, item->db, item->key);
+    struct store_value v = {.head = item->value,
+                            .flags = item->flags,
+                            .state = item->state,
+                            .key_binary = item->key_binary,
+                            .brief = item->brief,
+                            .cas = item->cas,
+                            .tags = &item->tags,
                             .sets_expiry = true,
                             .accepted = true,
                             .again = true,
-                            .created = {p->age_ms != 0 ? now.ms - p->age_ms : 0},
-                            .handed = p->trip.handed,
-                            .moves = p->trip.has_room,
-                            .rank = p->trip.rank,
-                            .herd = {.grace_ms = p->grace_ms, .fill_ms = p->fill_ms}};
+                            .created = {item->age_ms != 0 ? now.ms - item->age_ms : 0},
+                            .handed = item->trip.handed,
+                            .moves = item->trip.has_room,
+                            .rank = item->trip.rank,
+                            .herd = {.grace_ms = item->grace_ms, .fill_ms = item->fill_ms}};
     enum store_status status = STORE_OK;
     struct store_edit e;
 
-    if (is_out_of_time(p))
+    if (is_out_of_time(item))
         return STORE_OK;
-    if ((v.backing = p->backing) != NULL) {
+    if ((v.backing = item->backing) != NULL) {
         blob_pin(v.backing);
-    } else if ((state_is_collection(p->state) || wire_item_is_spent(p)) &&
-               (status = take_built(p, now, &v)) != STORE_OK) {
+    } else if ((state_is_collection(item->state) || wire_item_is_spent(item)) &&
+               (status = take_built(item, now, &v)) != STORE_OK) {
         blob_unpin(&v.backing);
         return status;
     }
-    if (p->timed) /* 0 would mean that the item never expires */
-        v.expires = (instant){now.ms + p->left_ms != 0 ? now.ms + p->left_ms : 1};
-    if (p->leased) {
-        v.herd.token = p->token;
-        v.herd.length_ms = p->lease_ms;
+    if (item->timed) /* 0 would mean that the item never expires */
+        v.expires = (instant){now.ms + item->left_ms != 0 ? now.ms + item->left_ms : 1};
+    if (item->leased) {
+        v.herd.token = item->token;
+        v.herd.length_ms = item->lease_ms;
     }
-    if (p->cas != 0)
-        store_raise_cas(store, p->cas);
+    if (item->cas != 0)
+        store_raise_cas(store, item->cas);
     store_edit_begin(store, local, &key, now, &e);
-    if (p->leased) {
-        v.herd.granted = (instant){store_edit_steady(&e).ms - (int64_t)p->granted_ms_ago};
+    if (item->leased) {
+        v.herd.granted = (instant){store_edit_steady(&e).ms - (int64_t)item->granted_ms_ago};
         v.herd.lease_only_ms =
-            lease_only_ms(now, (span){(int64_t)p->lease_ms - p->granted_ms_ago}, v.expires, p->grace_ms);
+            lease_only_ms(now, (span){(int64_t)item->lease_ms - item->granted_ms_ago}, v.expires, item->grace_ms);
     }
-    if (!e.found && !e.graced && (p->trip.is_local || !store_edit_may_be_void(&e, &p->tags, settled)) &&
+    if (!e.found && !e.graced && (item->trip.is_local || !store_edit_may_be_void(&e, &item->tags, settled)) &&
         (refused == NULL || !atomic_load_explicit(refused, memory_order_relaxed)))
-        status = p->trip.handed ? put_handed(&e, p, &v) : store_edit_put(&e, &v);
+        status = item->trip.handed ? put_handed(&e, item, &v) : store_edit_put(&e, &v);
     store_edit_end(&e);
     blob_unpin(&v.backing);
     return status;
@@ -379,29 +379,29 @@ enum store_status wire_item_store(struct store *store, struct store_local *local
 
 bool wire_item_carry(struct store_edit *e, span earlier, struct carried *c)
 {
-    struct wire_item *p = &c->wire_item;
+    struct wire_item *item = &c->wire_item;
     bool shifts;
 
-    if (!wire_item_of(e, p))
+    if (!wire_item_of(e, item))
         return false;
     c->copy = NULL;
-    shifts = p->clock_ms != 0 && earlier.ms != 0;
-    if (e->blob != NULL && !e->packed && (!shifts || (p->value.len > PACKED_MAX && blob_is_sole(e->blob)))) {
+    shifts = item->clock_ms != 0 && earlier.ms != 0;
+    if (e->blob != NULL && !e->packed && (!shifts || (item->value.len > PACKED_MAX && blob_is_sole(e->blob)))) {
         if (shifts)
             hashed_shift_moments(store_edit_bytes(e), (double)-earlier.ms);
         blob_pin(e->blob);
-        p->backing = e->blob;
-    } else if ((c->copy = malloc(p->value.len + 1)) != NULL) {
-        p->value.data = memcpy(c->copy, p->value.data, p->value.len);
+        item->backing = e->blob;
+    } else if ((c->copy = malloc(item->value.len + 1)) != NULL) {
+        item->value.data = memcpy(c->copy, item->value.data, item->value.len);
     } else {
         return false;
     }
-    p->carried_at = e->now;
-    p->trip = (struct wire_item_trip){
+    item->carried_at = e->now;
+    item->trip = (struct wire_item_trip){
         .handed = true, .has_room = true, .is_local = true, .rank = store_edit_rank(e)};
-    wire_item_age(p, earlier);
+    wire_item_age(item, earlier);
     /* In a replica, the creation may lie in the future, which wire_item_of() cannot express. */
-    p->age_ms = wire_item_age_at(store_edit_created(e), after(e->now, earlier));
+    item->age_ms = wire_item_age_at(store_edit_created(e), after(e->now, earlier));
     return true;
 }
 
@@ -420,13 +420,13 @@ enum store_status wire_item_put_down(struct store *store, struct store_local *lo
     return wire_item_store(store, local, &p, p.carried_at, 0, NULL);
 }
 
-void wire_item_note_lost(struct store *store, const struct wire_item *p, enum store_status status,
+void wire_item_note_lost(struct store *store, const struct wire_item *item, enum store_status status,
                          instant now, struct log_limit *limit)
 {
-    struct key key = store_key_in(store, p->db, p->key);
+    struct key key = store_key_in(store, item->db, item->key);
 
     store_note_lost_key(store, &key, now);
     if (log_limit_allows(limit, clock_ticks_ms()))
-        log_event(LOG_LEVEL_WARNING, "item_lost", "key=\"%s\" bytes=%zu reason=\"%s\"", LOG_TEXT(p->key),
-                  p->value.len, status == STORE_TOO_BIG ? "it is damaged" : "there is no memory for it");
+        log_event(LOG_LEVEL_WARNING, "item_lost", "key=\"%s\" bytes=%zu reason=\"%s\"", LOG_TEXT(item->key),
+                  item->value.len, status == STORE_TOO_BIG ? "it is damaged" : "there is no memory for it");
 }

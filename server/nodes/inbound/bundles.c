@@ -6,21 +6,21 @@
 
 /* Executes a request. Returns false if it must be left out, because it may have to wait, or because
  * peer_commands.c has to refuse it. */
-static bool run(struct worker *w, const struct inbound *h, unsigned i, unsigned modes)
+static bool run(struct worker *w, const struct inbound *inbound, unsigned i, unsigned modes)
 {
     struct exec *x = &w->exec;
     struct entry *e = &w->batch->entries[i];
     const struct command *c = e->command;
 
     if (c == NULL || (c->asks != ASK_BY_KEYS && !several_nodes_knows(c)) || (c->flags & CMD_OF_SESSION) ||
-        !round_order_admits(&h->round_order, x, e) || inbound_has_line(x, h, &w->batch->asked[i], e))
+        !round_order_admits(&inbound->round_order, x, e) || inbound_has_line(x, inbound, &w->batch->asked[i], e))
         return false;
     x->first_key = e->key;
     session_doing(x->session, c->name);
     return stages_run_at_once(x, e, modes);
 }
 
-void inbound_run_bundle(struct worker *w, struct inbound *h, unsigned first)
+void inbound_run_bundle(struct worker *w, struct inbound *inbound, unsigned first)
 {
     struct exec *x = &w->exec;
     struct out *out = x->out;
@@ -29,8 +29,8 @@ void inbound_run_bundle(struct worker *w, struct inbound *h, unsigned first)
     unsigned modes = stages_modes(x, atomic_load_explicit(&w->server->modes, memory_order_relaxed));
 
     inbound_begin_answer(out);
-    asked->link = &h->link->session;
-    asked->node = h->node;
+    asked->link = &inbound->link->session;
+    asked->node = inbound->node;
     x->asked = asked;
     x->backing = NULL;
     for (unsigned i = first; i < first + asked->parts && !out->failed; i++) {
@@ -41,13 +41,13 @@ void inbound_run_bundle(struct worker *w, struct inbound *h, unsigned first)
         if (p == NULL)
             break;
         out_commit(out, p + PEER_RESULT_HEAD);
-        if (!run(w, h, i, modes)) {
+        if (!run(w, inbound, i, modes)) {
             *status = PEER_ALONE;
-            round_order_leave_out(&h->round_order, x, &w->batch->entries[i]);
+            round_order_leave_out(&inbound->round_order, x, &w->batch->entries[i]);
         }
         len = out->len - at - PEER_RESULT_HEAD + out->pinned_bytes - before;
-        h->round_order.bytes += len;
-        if (len > h->reply_max)
+        inbound->round_order.bytes += len;
+        if (len > inbound->reply_max)
             *status = PEER_TOO_LONG;
         if (*status != PEER_OK) {
             out_cut(out, at + PEER_RESULT_HEAD, pins);

@@ -20,37 +20,37 @@ static bool is_pipelined(const struct batch *b, const struct asked *asked)
 }
 
 /* Requests that have to wait need the places more. */
-static bool has_room(const struct worker *w, const struct inbound *h)
+static bool has_room(const struct worker *w, const struct inbound *inbound)
 {
-    return h->waiting_len < (uint32_t)option_live(w->exec.options, cluster_guests_max) / 2;
+    return inbound->waiting_len < (uint32_t)option_live(w->exec.options, cluster_guests_max) / 2;
 }
 
-bool inbound_delay(struct worker *w, struct inbound *h, const struct entry *e, const struct asked *asked)
+bool inbound_delay(struct worker *w, struct inbound *inbound, const struct entry *e, const struct asked *asked)
 {
-    struct remote_request *g = request_of(h->spare);
+    struct remote_request *remote = request_of(inbound->spare);
 
-    if (is_pipelined(w->batch, asked) || !has_room(w, h) || (g->read = long_read_begin(w, e)).ticket == 0)
+    if (is_pipelined(w->batch, asked) || !has_room(w, inbound) || (remote->read = long_read_begin(w, e)).ticket == 0)
         return false;
-    DL_APPEND2(w->links->inbound->delayed, g, prev_delayed, next_delayed);
+    DL_APPEND2(w->links->inbound->delayed, remote, prev_delayed, next_delayed);
     return true;
 }
 
 bool inbound_end_delay(struct conn *c)
 {
-    struct remote_request *g = request_of(c);
+    struct remote_request *remote = request_of(c);
 
     if (!inbound_is_delayed(c))
         return false;
-    DL_DELETE2(c->worker->links->inbound->delayed, g, prev_delayed, next_delayed);
-    g->read.ticket = 0;
+    DL_DELETE2(c->worker->links->inbound->delayed, remote, prev_delayed, next_delayed);
+    remote->read.ticket = 0;
     return true;
 }
 
 void inbound_unpack(struct worker *w)
 {
-    for (struct remote_request *g = w->links->inbound->delayed; g != NULL && !long_read_go_on(w, &g->read);
-         g = g->next_delayed)
-        conn_wake_later(&g->conn, PARK_WOKEN);
+    for (struct remote_request *remote = w->links->inbound->delayed; remote != NULL && !long_read_go_on(w, &remote->read);
+         remote = remote->next_delayed)
+        conn_wake_later(&remote->conn, PARK_WOKEN);
 }
 
 bool inbound_has_work(const struct worker *w)

@@ -64,7 +64,7 @@ static void assume(struct session *s, const struct peer_header *h)
 
 /* If the user of a script has limited rights, the request contains these rights. They apply here like at
  * the client's node: request/stages.c. */
-static void assume_user(struct worker *w, struct inbound *h, struct session *s,
+static void assume_user(struct worker *w, struct inbound *inbound, struct session *s,
                         const struct peer_header *asked, const struct request *rq)
 {
     struct slice line = asked->kind == PEER_TRANSACTION ? transaction_frame_user(rq->data) : rq->data;
@@ -72,12 +72,12 @@ static void assume_user(struct worker *w, struct inbound *h, struct session *s,
     user_unpin(&s->user);
     if (asked->kind == PEER_BUNDLE || s->dialect != DIALECT_RESP || line.len == 0)
         return;
-    if (h->script_user == NULL || h->script_user->line == NULL ||
-        !slice_equals(slice_of(h->script_user->line), line)) {
-        user_unpin(&h->script_user);
-        h->script_user = user_from_line(w->server->users->catalogue, line);
+    if (inbound->script_user == NULL || inbound->script_user->line == NULL ||
+        !slice_equals(slice_of(inbound->script_user->line), line)) {
+        user_unpin(&inbound->script_user);
+        inbound->script_user = user_from_line(w->server->users->catalogue, line);
     }
-    s->user = user_pin(h->script_user);
+    s->user = user_pin(inbound->script_user);
     s->modes |= SESSION_LIMITED;
 }
 
@@ -232,14 +232,14 @@ static bool waits_elsewhere(const struct session *s)
 }
 
 /* Handles one frame from another node. Requests are only added to the batch here, and executed together. */
-static enum took take_frame(struct worker *w, struct inbound *h, const struct peer_header *header,
+static enum took take_frame(struct worker *w, struct inbound *inbound, const struct peer_header *header,
                             struct slice body)
 {
     struct conn *request;
 
-    if (!h->proven)
-        return inbound_greet(w, h, header, body) ? TOOK_OTHER : TOOK_BROKEN;
-    if (h->ends) {
+    if (!inbound->proven)
+        return inbound_greet(w, inbound, header, body) ? TOOK_OTHER : TOOK_BROKEN;
+    if (inbound->ends) {
         if (header->kind != PEER_FORGET)
             inbound_put_status(&w->out, w, header, PEER_CLOSING);
         return TOOK_OTHER;
@@ -249,10 +249,10 @@ static enum took take_frame(struct worker *w, struct inbound *h, const struct pe
     case PEER_BUNDLE:
     case PEER_TRANSACTION: return take(w, w->batch, header, body);
     case PEER_FORGET:
-        if (header->id == PEER_NO_CALL && header->epoch != 0 && h->link->session.got_lease)
+        if (header->id == PEER_NO_CALL && header->epoch != 0 && inbound->link->session.got_lease)
             herd_lessees_gone(
-                w->server, (struct lessee_route){.connection = &h->link->session, .client = header->epoch});
-        if ((request = inbound_find(h, header->id)) == NULL)
+                w->server, (struct lessee_route){.connection = &inbound->link->session, .client = header->epoch});
+        if ((request = inbound_find(inbound, header->id)) == NULL)
             return TOOK_OTHER;
         if (waits_elsewhere(&request->session))
             request->session.outcome = PARK_TIMED_OUT; /* also if it does not wait there yet */
@@ -262,18 +262,18 @@ static enum took take_frame(struct worker *w, struct inbound *h, const struct pe
             inbound_withdraw(request);
         return TOOK_OTHER;
     case PEER_FEED: /* the link ends for this worker, and goes on in the standby's thread */
-        standby_adopt(h->link, &h->handshake, body);
+        standby_adopt(inbound->link, &inbound->handshake, body);
         return TOOK_BROKEN;
     default: break;
     }
     if (inbound_is_question(header))
-        return inbound_answer_node(w, h, header, body) ? TOOK_OTHER : TOOK_BROKEN;
-    inbound_turn_away(w, h->link, HANDSHAKE_NO_FRAME);
+        return inbound_answer_node(w, inbound, header, body) ? TOOK_OTHER : TOOK_BROKEN;
+    inbound_turn_away(w, inbound->link, HANDSHAKE_NO_FRAME);
     return TOOK_BROKEN;
 }
 
 /* Fills the batch with the frames from b->end on. Returns false if the link should be closed. */
-static bool gather_frames(struct worker *w, struct inbound *h, struct dispatch_input *in)
+static bool gather_frames(struct worker *w, struct inbound *inbound, struct dispatch_input *in)
 {
     struct batch *b = w->batch;
 
@@ -291,16 +291,16 @@ static bool gather_frames(struct worker *w, struct inbound *h, struct dispatch_i
         case PEER_MORE:
             b->status = PARSE_MORE;
             in->wanted = header.length != 0 ? PEER_LENGTH + (size_t)header.length : PEER_HEADER;
-            return h->proven || in->wanted <= PEER_GREETING_MAX ||
-                   inbound_turn_away(w, h->link, HANDSHAKE_NO_FRAME);
-        case PEER_BROKEN: return inbound_turn_away(w, h->link, HANDSHAKE_NO_FRAME);
+            return inbound->proven || in->wanted <= PEER_GREETING_MAX ||
+                   inbound_turn_away(w, inbound->link, HANDSHAKE_NO_FRAME);
+        case PEER_BROKEN: return inbound_turn_away(w, inbound->link, HANDSHAKE_NO_FRAME);
         }
         /* This frame has to wait until the batch is executed. If the batch stops half way, the frames behind
          * its last executed request are read again, and a question must not be answered twice. A node that
          * hands over an item in its first answer would say in the second one that there is no such key. */
         if (b->len > 0 && !is_for_batch(&header))
             return true;
-        switch (take_frame(w, h, &header, body)) {
+        switch (take_frame(w, inbound, &header, body)) {
         case TOOK_REQUEST:
         case TOOK_OTHER: b->end = begin + PEER_LENGTH + header.length; break;
         case TOOK_FULL: return true;
@@ -346,19 +346,19 @@ static uint32_t max_wait_for(const struct worker *w, const struct session *s)
 
 /* Returns true if the reply is longer than any client's buffer may be. It is not sent, and the link
  * continues for the other clients. */
-static bool is_too_long(const struct inbound *h, const struct out *out, size_t mark, size_t pinned)
+static bool is_too_long(const struct inbound *inbound, const struct out *out, size_t mark, size_t pinned)
 {
-    return out->len - mark + out->pinned_bytes - pinned > h->reply_max;
+    return out->len - mark + out->pinned_bytes - pinned > inbound->reply_max;
 }
 
 /* Writes the rest of a long reply. If the producer first has to go through all items, for example for KEYS,
  * the request waits after each piece, so that other requests get their turn. The asking node then knows that
  * it has to wait. */
-static void produce(const struct inbound *h, struct exec *x, size_t mark, size_t pinned)
+static void produce(const struct inbound *inbound, struct exec *x, size_t mark, size_t pinned)
 {
     struct session *s = x->session;
 
-    while (s->producer != NULL && !x->out->failed && !is_too_long(h, x->out, mark, pinned)) {
+    while (s->producer != NULL && !x->out->failed && !is_too_long(inbound, x->out, mark, pinned)) {
         if (!command_go_on(x)) {
             session_end_producer(s);
         } else if (x->out->len == mark + INBOUND_ANSWER_HEAD && exec_may_park(x)) {
@@ -396,7 +396,7 @@ static void put_cut_off(struct worker *w, const struct entry *e, struct out *out
 
 /* Executes one frame for x->session and writes the answer, or nothing if the request has to wait. Returns
  * false if the session is in a state that no request may leave behind. */
-static bool answer(struct worker *w, const struct inbound *h, struct entry *e, struct asked *asked)
+static bool answer(struct worker *w, const struct inbound *inbound, struct entry *e, struct asked *asked)
 {
     struct exec *x = &w->exec;
     struct session *s = x->session;
@@ -407,8 +407,8 @@ static bool answer(struct worker *w, const struct inbound *h, struct entry *e, s
         push_flush(w); /* sends the invalidations for earlier changes of other clients */
     inbound_begin_answer(out);
     x->asked = asked;
-    asked->link = &h->link->session;
-    asked->node = h->node;
+    asked->link = &inbound->link->session;
+    asked->node = inbound->node;
     x->db = server_db(w->server, s->db);
     x->first_key = e->key;
     if (s->producer != NULL)
@@ -417,7 +417,7 @@ static bool answer(struct worker *w, const struct inbound *h, struct entry *e, s
         inbound_transaction(x, e);
     else if (peer_command_allowed(x, e))
         entry_run(x, e);
-    produce(h, x, mark, pinned);
+    produce(inbound, x, mark, pinned);
     x->asked = NULL;
     /* sends the invalidations for its changes while this client still counts as their writer */
     if (asked->header.flags & PEER_NOLOOP)
@@ -435,7 +435,7 @@ static bool answer(struct worker *w, const struct inbound *h, struct entry *e, s
         }
         request_ends(w, s, ENDS_ANSWERED);
     }
-    if (asked->status == PEER_OK && is_too_long(h, out, mark, pinned)) {
+    if (asked->status == PEER_OK && is_too_long(inbound, out, mark, pinned)) {
         counter_add(x->counters, client_output_limit_closed, 1);
         session_end_producer(s);
         asked->status = PEER_TOO_LONG;
@@ -465,31 +465,31 @@ static bool relays_reads(struct conn *c)
  * request may also come back from there, because its key was on the way to this node. */
 static void tell_if_here(struct worker *w, struct conn *c)
 {
-    struct remote_request *g = request_of(c);
+    struct remote_request *remote = request_of(c);
     bool is_here = c->session.parked != PARK_CALL && !relays_reads(c) && !inbound_is_delayed(c);
 
-    if (is_here && !g->waits_here)
-        inbound_put_parked(&w->out, w, g->asked.header.id, max_wait_for(w, &c->session));
-    g->waits_here = is_here;
+    if (is_here && !remote->waits_here)
+        inbound_put_parked(&w->out, w, remote->asked.header.id, max_wait_for(w, &c->session));
+    remote->waits_here = is_here;
 }
 
 /* The request has to wait, so it keeps the session that has executed it, and a copy of its frame. Returns
  * false if the link should be closed. */
-static bool take_in(struct worker *w, struct inbound *h, const struct entry *e, const struct asked *asked,
+static bool take_in(struct worker *w, struct inbound *inbound, const struct entry *e, const struct asked *asked,
                     struct slice frame)
 {
-    struct conn *c = h->spare;
+    struct conn *c = inbound->spare;
 
-    h->spare = NULL;
+    inbound->spare = NULL;
     w->exec.db = server_db(w->server, c->session.db);
-    inbound_enlist(h, c, inbound_line(&w->exec, asked, e));
+    inbound_enlist(inbound, c, inbound_line(&w->exec, asked, e));
     request_of(c)->asked = *asked;
     request_of(c)->asked.has_waited = true;
-    if (!inbound_needs_spare(h)) {
+    if (!inbound_needs_spare(inbound)) {
         c->session.parked = PARK_NOT; /* the waiting request was not counted yet */
         return false;
     }
-    if (h->waiting_len > (uint32_t)option_live(w->exec.options, cluster_guests_max) &&
+    if (inbound->waiting_len > (uint32_t)option_live(w->exec.options, cluster_guests_max) &&
         !inbound_is_passed_on(c)) {
         counter_add(w->exec.counters, forward_guests_refused, 1);
         c->session.parked = PARK_NOT;
@@ -522,17 +522,17 @@ static bool is_of_round(const struct peer_header *header)
 }
 
 /* Notes whether the requests of a frame were executed at once. */
-static void note_order(struct exec *x, struct inbound *h, const struct entry *e, const struct asked *asked,
+static void note_order(struct exec *x, struct inbound *inbound, const struct entry *e, const struct asked *asked,
                        uint64_t line, bool executed)
 {
-    pipeline_order_note(&h->pipeline_order, line, executed);
+    pipeline_order_note(&inbound->pipeline_order, line, executed);
     for (unsigned i = 0; !executed && is_of_round(&asked->header) && i < asked->parts; i++)
-        round_order_leave_out(&h->round_order, x, &e[i]);
+        round_order_leave_out(&inbound->round_order, x, &e[i]);
 }
 
 /* Executes a REQUEST or TRANSACTION, unless it would overtake an earlier one of its client for the same key.
  * Returns what answer() does. */
-static bool answer_in_order(struct worker *w, struct inbound *h, struct entry *e, struct asked *asked)
+static bool answer_in_order(struct worker *w, struct inbound *inbound, struct entry *e, struct asked *asked)
 {
     struct exec *x = &w->exec;
     struct session *s = x->session;
@@ -540,20 +540,20 @@ static bool answer_in_order(struct worker *w, struct inbound *h, struct entry *e
     size_t mark = out_mark(x->out), pinned = x->out->pinned_bytes;
     bool alive = true, executed = false;
 
-    if (((asked->header.marks & PEER_FOLLOWS) && !pipeline_order_may_run(&h->pipeline_order, line)) ||
-        ((asked->header.marks & PEER_IN_ROUND) && !round_order_admits(&h->round_order, x, e))) {
+    if (((asked->header.marks & PEER_FOLLOWS) && !pipeline_order_may_run(&inbound->pipeline_order, line)) ||
+        ((asked->header.marks & PEER_IN_ROUND) && !round_order_admits(&inbound->round_order, x, e))) {
         inbound_put_status(x->out, w, &asked->header, PEER_ALONE);
-    } else if (inbound_has_line(x, h, asked, e) ||
-               (w->has_dictionary && line != 0 && inbound_delay(w, h, e, asked))) {
+    } else if (inbound_has_line(x, inbound, asked, e) ||
+               (w->has_dictionary && line != 0 && inbound_delay(w, inbound, e, asked))) {
         s->parked = PARK_WAITING;
         s->park_until = s->park_look = (instant){0};
     } else {
-        alive = answer(w, h, e, asked);
+        alive = answer(w, inbound, e, asked);
         executed = is_executed(x, e, asked, mark);
     }
     if (executed && is_of_round(&asked->header))
-        h->round_order.bytes += x->out->len - mark + x->out->pinned_bytes - pinned;
-    note_order(x, h, e, asked, line, executed);
+        inbound->round_order.bytes += x->out->len - mark + x->out->pinned_bytes - pinned;
+    note_order(x, inbound, e, asked, line, executed);
     return alive;
 }
 
@@ -569,7 +569,7 @@ static inline void declare(struct exec *x, const struct entry *e)
 
 /* Returns how many requests of the batch were executed. The rest waits if there are many bytes to send.
  * Sets *alive to false if the link should be closed. */
-static unsigned execute(struct worker *w, struct inbound *h, struct dispatch_input *in, bool *alive)
+static unsigned execute(struct worker *w, struct inbound *inbound, struct dispatch_input *in, bool *alive)
 {
     struct batch *b = w->batch;
     struct exec *x = &w->exec;
@@ -581,35 +581,35 @@ static unsigned execute(struct worker *w, struct inbound *h, struct dispatch_inp
         size_t mark = out_mark(x->out), pins = x->out->pins_len;
         struct session *s;
 
-        if (!inbound_needs_spare(h)) {
+        if (!inbound_needs_spare(inbound)) {
             *alive = false;
             break;
         }
-        s = x->session = &h->spare->session;
+        s = x->session = &inbound->spare->session;
         assume(s, &asked->header);
         declare(x, e);
         i += asked->parts;
         if (is_of_round(&asked->header) && !(asked->header.marks & PEER_IN_ROUND))
-            round_order_begin(&h->round_order);
+            round_order_begin(&inbound->round_order);
         if (inbound_is_late(w, &asked->header)) {
             inbound_put_status(x->out, w, &asked->header, PEER_LATE);
-            note_order(x, h, e, asked, inbound_line(x, asked, e), false);
+            note_order(x, inbound, e, asked, inbound_line(x, asked, e), false);
             continue;
         }
-        assume_user(w, h, s, &asked->header, &e->request);
+        assume_user(w, inbound, s, &asked->header, &e->request);
         if (__builtin_expect(asked->header.marks & PEER_GUARDED, 0))
             asked->guard = guard_decode(&asked->header, clock_items(), clock_steady());
         /* so that a waiting request has the same position in the copy that it keeps */
         s->position = 0 - (uint64_t)e->begin;
         x->backing = entry_backing(w, in, &e->request);
         if (asked->header.kind == PEER_BUNDLE)
-            inbound_run_bundle(w, h, i - asked->parts);
+            inbound_run_bundle(w, inbound, i - asked->parts);
         else
-            *alive = answer_in_order(w, h, e, asked);
+            *alive = answer_in_order(w, inbound, e, asked);
         if (*alive && s->parked == PARK_NOT)
-            *alive = inbound_hold(w, h, &asked->header, mark, pins);
+            *alive = inbound_hold(w, inbound, &asked->header, mark, pins);
         else if (*alive)
-            *alive = take_in(w, h, e, asked, (struct slice){in->data + e->begin, e->end - e->begin});
+            *alive = take_in(w, inbound, e, asked, (struct slice){in->data + e->begin, e->end - e->begin});
         asked->is_queued = out_mark(x->out) == mark;
         if (x->out->len + x->out->pinned_bytes >= x->turn_bytes)
             break;
@@ -620,7 +620,7 @@ static unsigned execute(struct worker *w, struct inbound *h, struct dispatch_inp
 /* This node lost its right to serve keys during the batch, see routes_are_void(). So the asking nodes
  * learn that the outcome of their requests is unknown. Requests that have begun to wait continue to do so.
  * A withheld answer becomes void by itself, and no request may get two answers (rule 7 of link.h). */
-static void answer_anew(struct worker *w, struct inbound *h, unsigned done, size_t mark, size_t pins)
+static void answer_anew(struct worker *w, struct inbound *inbound, unsigned done, size_t mark, size_t pins)
 {
     const struct conn *waits;
 
@@ -630,7 +630,7 @@ static void answer_anew(struct worker *w, struct inbound *h, unsigned done, size
 
         if (w->batch->asked[i].parts == 0 || w->batch->asked[i].is_queued)
             continue;
-        if ((waits = inbound_find(h, id)) == NULL)
+        if ((waits = inbound_find(inbound, id)) == NULL)
             inbound_put_status(&w->out, w, &w->batch->asked[i].header, PEER_LOST);
         else if (waits->session.parked != PARK_CALL)
             inbound_put_parked(&w->out, w, id, max_wait_for(w, &waits->session));
@@ -647,17 +647,17 @@ static void enter(struct worker *w, struct session *s)
     stats_batch_whole(w->stats);
 }
 
-static unsigned execute_batch(struct worker *w, struct inbound *h, struct dispatch_input *in, bool *alive)
+static unsigned execute_batch(struct worker *w, struct inbound *inbound, struct dispatch_input *in, bool *alive)
 {
     struct exec *x = &w->exec;
     size_t mark = out_mark(x->out), pins = x->out->pins_len;
     unsigned done;
     bool is_void;
 
-    enter(w, &h->spare->session);
-    done = execute(w, h, in, alive);
+    enter(w, &inbound->spare->session);
+    done = execute(w, inbound, in, alive);
     if ((is_void = batch_is_void(w, true)))
-        answer_anew(w, h, done, mark, pins);
+        answer_anew(w, inbound, done, mark, pins);
     (void)batch_leave(w, true, is_void);
     counter_add(x->counters, forward_served, done);
     return done;
@@ -665,27 +665,27 @@ static unsigned execute_batch(struct worker *w, struct inbound *h, struct dispat
 
 /* Returns true if there are bytes behind the HELLO although the link is encrypted from there on. They are
  * not from the other node, and encrypted data must not be appended to them. */
-static bool is_out_of_seal(const struct inbound *h, const struct dispatch_input *in)
+static bool is_out_of_seal(const struct inbound *inbound, const struct dispatch_input *in)
 {
-    const struct tls_channel *tls = h->link->tls;
+    const struct tls_channel *tls = inbound->link->tls;
 
     return tls != NULL && !tls_is_open(tls) && in->consumed < in->len;
 }
 
 /* Executes the requests of another node, until its link has no complete frame left or the output is full. */
-static enum dispatch_status serve_link(struct worker *w, struct inbound *h, struct dispatch_input *in)
+static enum dispatch_status serve_link(struct worker *w, struct inbound *inbound, struct dispatch_input *in)
 {
     struct batch *b = w->batch;
     bool alive = true;
     unsigned done;
 
     for (;;) {
-        alive = gather_frames(w, h, in);
+        alive = gather_frames(w, inbound, in);
         if (alive && b->len > 0) {
-            if (!inbound_needs_spare(h))
+            if (!inbound_needs_spare(inbound))
                 return DISPATCH_CLOSE;
-            prefetch(w, &h->spare->session);
-            done = execute_batch(w, h, in, &alive);
+            prefetch(w, &inbound->spare->session);
+            done = execute_batch(w, inbound, in, &alive);
             if (alive && done < b->len) {
                 in->consumed = b->entries[done - 1].end;
                 return DISPATCH_FULL;
@@ -695,7 +695,7 @@ static enum dispatch_status serve_link(struct worker *w, struct inbound *h, stru
             return DISPATCH_CLOSE;
         in->consumed = b->end;
         if (b->status == PARSE_MORE)
-            return is_out_of_seal(h, in) ? DISPATCH_CLOSE : DISPATCH_MORE;
+            return is_out_of_seal(inbound, in) ? DISPATCH_CLOSE : DISPATCH_MORE;
         if (w->out.len + w->out.pinned_bytes >= FULL_BYTES)
             return DISPATCH_FULL;
     }
@@ -704,8 +704,8 @@ static enum dispatch_status serve_link(struct worker *w, struct inbound *h, stru
 /* Executes the frame of a waiting request again. */
 static enum dispatch_status serve_again(struct worker *w, struct conn *c, struct dispatch_input *in)
 {
-    struct remote_request *g = request_of(c);
-    struct inbound *h = c->inbound;
+    struct remote_request *remote = request_of(c);
+    struct inbound *inbound = c->inbound;
     struct batch *b = w->batch;
     struct exec *x = &w->exec;
     struct peer_header header;
@@ -715,36 +715,36 @@ static enum dispatch_status serve_again(struct worker *w, struct conn *c, struct
 
     CHECK(peer_cut(in->data, in->len, &header, &body) == PEER_FRAME);
     b->len = b->words_len = 0;
-    if (take(w, b, &header, body) != TOOK_REQUEST || !inbound_needs_spare(h))
+    if (take(w, b, &header, body) != TOOK_REQUEST || !inbound_needs_spare(inbound))
         return DISPATCH_CLOSE;
     b->entries[0].begin = 0;
     b->entries[0].end = in->len;
     prefetch(w, &c->session);
     if (c->session.user != NULL) /* prefetch() has reset the modes */
         c->session.modes |= SESSION_LIMITED;
-    if (g->before != NULL) { /* the request was woken, but others of its line are before it */
+    if (remote->before != NULL) { /* the request was woken, but others of its line are before it */
         c->session.parked = PARK_WAITING;
         return DISPATCH_PARKED;
     }
-    if (inbound_end_delay(c) || g->stood_behind)
+    if (inbound_end_delay(c) || remote->stood_behind)
         c->session.outcome = PARK_FRESH; /* the request has not been executed before */
-    g->stood_behind = false;
+    remote->stood_behind = false;
     x->backing = NULL;
-    g->asked.status = PEER_OK;
+    remote->asked.status = PEER_OK;
     enter(w, &c->session);
     declare(x, &b->entries[0]);
-    (void)answer(w, h, &b->entries[0], &g->asked); /* no other request uses this session afterwards */
+    (void)answer(w, inbound, &b->entries[0], &remote->asked); /* no other request uses this session afterwards */
     if ((is_void = c->session.parked == PARK_NOT && batch_is_void(w, true))) {
         out_cut(x->out, mark, pins);
-        inbound_put_status(x->out, w, &g->asked.header, PEER_LOST);
+        inbound_put_status(x->out, w, &remote->asked.header, PEER_LOST);
     }
     (void)batch_leave(w, true, is_void);
     if (c->session.parked != PARK_NOT) {
         tell_if_here(w, c);
         return DISPATCH_PARKED;
     }
-    g->answered = true;
-    return inbound_hold(w, h, &g->asked.header, mark, pins) ? DISPATCH_MORE : DISPATCH_CLOSE;
+    remote->answered = true;
+    return inbound_hold(w, inbound, &remote->asked.header, mark, pins) ? DISPATCH_MORE : DISPATCH_CLOSE;
 }
 
 enum dispatch_status inbound_dispatch(struct worker *w, struct dispatch_input *in)

@@ -26,30 +26,30 @@ enum {
 
 /* ---- requests that wait ---- */
 
-static struct conn *make_spare(struct inbound *h)
+static struct conn *make_spare(struct inbound *inbound)
 {
-    struct remote_request *g = calloc(1, sizeof *g);
+    struct remote_request *remote = calloc(1, sizeof *remote);
 
-    if (g == NULL)
+    if (remote == NULL)
         return NULL;
-    if (!conn_init_request(&g->conn, h, h->link)) {
-        free(g);
+    if (!conn_init_request(&remote->conn, inbound, inbound->link)) {
+        free(remote);
         return NULL;
     }
-    return &g->conn;
+    return &remote->conn;
 }
 
-bool inbound_needs_spare(struct inbound *h)
+bool inbound_needs_spare(struct inbound *inbound)
 {
-    return h->spare != NULL || (h->spare = make_spare(h)) != NULL;
+    return inbound->spare != NULL || (inbound->spare = make_spare(inbound)) != NULL;
 }
 
-static struct remote_request *last_in_line(const struct inbound *h, uint64_t line)
+static struct remote_request *last_in_line(const struct inbound *inbound, uint64_t line)
 {
     struct remote_request *last = NULL;
 
-    if (h->lines != NULL && line != 0)
-        HASH_FIND(hh, h->lines, &line, sizeof line, last);
+    if (inbound->lines != NULL && line != 0)
+        HASH_FIND(hh, inbound->lines, &line, sizeof line, last);
     return last;
 }
 
@@ -66,51 +66,51 @@ uint64_t inbound_line(const struct exec *x, const struct asked *asked, const str
     return key.data != NULL ? key.hash ^ asked->asker * 0x9e3779b97f4a7c15u : 0;
 }
 
-bool inbound_has_line(const struct exec *x, const struct inbound *h, const struct asked *asked,
+bool inbound_has_line(const struct exec *x, const struct inbound *inbound, const struct asked *asked,
                       const struct entry *e)
 {
-    return h->lines != NULL && last_in_line(h, inbound_line(x, asked, e)) != NULL;
+    return inbound->lines != NULL && last_in_line(inbound, inbound_line(x, asked, e)) != NULL;
 }
 
-static void set_last(struct inbound *h, struct remote_request *was, struct remote_request *is)
+static void set_last(struct inbound *inbound, struct remote_request *was, struct remote_request *is)
 {
     if (was != NULL)
-        HASH_DEL(h->lines, was);
+        HASH_DEL(inbound->lines, was);
     if (is != NULL)
         /* if there is no memory for this entry, no later request can wait behind it */
-        HASH_ADD(hh, h->lines, line, sizeof is->line, is);
+        HASH_ADD(hh, inbound->lines, line, sizeof is->line, is);
 }
 
-void inbound_enlist(struct inbound *h, struct conn *c, uint64_t line)
+void inbound_enlist(struct inbound *inbound, struct conn *c, uint64_t line)
 {
-    struct remote_request *g = request_of(c), *last = last_in_line(h, line);
+    struct remote_request *remote = request_of(c), *last = last_in_line(inbound, line);
 
-    DL_PREPEND(h->waiting, c);
-    h->waiting_len++;
-    g->line = line;
-    g->before = last;
-    g->stood_behind = last != NULL;
+    DL_PREPEND(inbound->waiting, c);
+    inbound->waiting_len++;
+    remote->line = line;
+    remote->before = last;
+    remote->stood_behind = last != NULL;
     if (last != NULL)
-        last->behind = g;
+        last->behind = remote;
     if (line != 0)
-        set_last(h, last, g);
+        set_last(inbound, last, remote);
 }
 
 /* Removes a request from the list and from its line. The next one of the line may continue. */
-static void unlist_request(struct inbound *h, struct conn *c)
+static void unlist_request(struct inbound *inbound, struct conn *c)
 {
-    struct remote_request *g = request_of(c);
+    struct remote_request *remote = request_of(c);
 
-    DL_DELETE(h->waiting, c);
-    h->waiting_len--;
-    if (g->line != 0 && last_in_line(h, g->line) == g)
-        set_last(h, g, g->before);
-    if (g->before != NULL)
-        g->before->behind = g->behind;
-    if (g->behind != NULL)
-        g->behind->before = g->before;
-    if (g->behind != NULL && g->before == NULL)
-        conn_wake_later(&g->behind->conn, PARK_WOKEN);
+    DL_DELETE(inbound->waiting, c);
+    inbound->waiting_len--;
+    if (remote->line != 0 && last_in_line(inbound, remote->line) == remote)
+        set_last(inbound, remote, remote->before);
+    if (remote->before != NULL)
+        remote->before->behind = remote->behind;
+    if (remote->behind != NULL)
+        remote->behind->before = remote->before;
+    if (remote->behind != NULL && remote->before == NULL)
+        conn_wake_later(&remote->behind->conn, PARK_WOKEN);
 }
 
 void inbound_each(struct conn *link, void (*visit)(struct conn *request))
@@ -126,9 +126,9 @@ bool inbound_is_passed_on(const struct conn *c)
     return f != NULL ? !(f->row->flags & CMD_BLOCKING) : c->session.gather != NULL;
 }
 
-struct conn *inbound_find(const struct inbound *h, uint32_t id)
+struct conn *inbound_find(const struct inbound *inbound, uint32_t id)
 {
-    struct conn *c = h->waiting;
+    struct conn *c = inbound->waiting;
 
     while (c != NULL && request_of(c)->asked.header.id != id)
         c = c->next;
@@ -206,16 +206,16 @@ void inbound_put_status(struct out *out, const struct worker *w, const struct pe
 
 void inbound_request_leave(struct conn *c)
 {
-    struct inbound *h = c->inbound;
+    struct inbound *inbound = c->inbound;
 
     (void)inbound_end_delay(c);
-    if (h->spare == c) {
-        h->spare = NULL;
+    if (inbound->spare == c) {
+        inbound->spare = NULL;
         return;
     }
-    unlist_request(h, c);
+    unlist_request(inbound, c);
     if (!request_of(c)->answered)
-        inbound_put_status(inbound_answers(h->link), c->worker, &request_of(c)->asked.header, PEER_LOST);
+        inbound_put_status(inbound_answers(inbound->link), c->worker, &request_of(c)->asked.header, PEER_LOST);
 }
 
 void inbound_withdraw(struct conn *c)
@@ -234,33 +234,33 @@ struct inbound_state *inbound_state_new(void)
 }
 
 /* Adds a link whose node has not proven its identity yet. The oldest one is the first in the list. */
-static void list_stranger(struct links *links, struct inbound *h)
+static void list_stranger(struct links *links, struct inbound *inbound)
 {
-    DL_APPEND2(links->inbound->strangers, h, prev_stranger, next_stranger);
+    DL_APPEND2(links->inbound->strangers, inbound, prev_stranger, next_stranger);
     links->inbound->strangers_len++;
 }
 
-static void unlist_stranger(struct links *links, struct inbound *h)
+static void unlist_stranger(struct links *links, struct inbound *inbound)
 {
-    DL_DELETE2(links->inbound->strangers, h, prev_stranger, next_stranger);
+    DL_DELETE2(links->inbound->strangers, inbound, prev_stranger, next_stranger);
     links->inbound->strangers_len--;
 }
 
 bool inbound_open(struct conn *link)
 {
-    struct inbound *h = calloc(1, sizeof *h);
+    struct inbound *inbound = calloc(1, sizeof *inbound);
     struct worker *w = link->worker;
 
-    if (h == NULL)
+    if (inbound == NULL)
         return false;
     if (!timers_set(&w->timers, &link->timer, after(w->steady, (span){GREETING_MS}))) {
-        free(h);
+        free(inbound);
         return false;
     }
-    h->link = link;
-    link->inbound = h;
+    inbound->link = link;
+    link->inbound = inbound;
     link_limit_backoff(link->session.fd);
-    list_stranger(w->links, h);
+    list_stranger(w->links, inbound);
     link->session.authenticated = false;
     /* messages from other threads need this address: push/tracking_peers.h */
     clients_name(link->worker->server->registry, &link->session);
@@ -271,24 +271,24 @@ bool inbound_open(struct conn *link)
 
 void inbound_close(struct conn *link)
 {
-    struct inbound *h = link->inbound;
+    struct inbound *inbound = link->inbound;
 
-    if (h == NULL)
+    if (inbound == NULL)
         return;
     timers_cancel(&link->worker->timers, &link->timer);
-    while (h->waiting != NULL) {
-        request_of(h->waiting)->answered = true; /* the link closes, so no answer can be sent */
-        conn_close(h->waiting);
+    while (inbound->waiting != NULL) {
+        request_of(inbound->waiting)->answered = true; /* the link closes, so no answer can be sent */
+        conn_close(inbound->waiting);
     }
-    if (h->spare != NULL)
-        conn_close(h->spare);
+    if (inbound->spare != NULL)
+        conn_close(inbound->spare);
     link->inbound = NULL;
-    if (h->proven)
+    if (inbound->proven)
         atomic_fetch_sub_explicit(&link->worker->server->links, 1, memory_order_relaxed);
     else
-        unlist_stranger(link->worker->links, h);
-    user_unpin(&h->script_user);
-    free(h);
+        unlist_stranger(link->worker->links, inbound);
+    user_unpin(&inbound->script_user);
+    free(inbound);
 }
 
 bool inbound_is_idle(const struct conn *link)
@@ -309,40 +309,40 @@ bool inbound_turn_away(struct worker *w, const struct conn *link, enum handshake
 
 /* Sends the CHALLENGE unencrypted, and begins to encrypt the link. These few hundred bytes always fit into
  * the empty socket buffer, unless the link is broken. */
-static bool answer_and_seal(struct worker *w, struct inbound *h, const uint8_t *frame, size_t len)
+static bool answer_and_seal(struct worker *w, struct inbound *inbound, const uint8_t *frame, size_t len)
 {
-    struct conn *link = h->link;
+    struct conn *link = inbound->link;
 
     if (send(link->session.fd, frame, len, MSG_NOSIGNAL) != (ssize_t)len)
         return false;
     counter_add(w->exec.counters, net_output_bytes, len);
-    link->tls = tls_seal(h->handshake.seal, link->session.fd, false);
-    sodium_memzero(h->handshake.seal, sizeof h->handshake.seal);
+    link->tls = tls_seal(inbound->handshake.seal, link->session.fd, false);
+    sodium_memzero(inbound->handshake.seal, sizeof inbound->handshake.seal);
     return link->tls != NULL;
 }
 
-bool inbound_greet(struct worker *w, struct inbound *h, const struct peer_header *header, struct slice body)
+bool inbound_greet(struct worker *w, struct inbound *inbound, const struct peer_header *header, struct slice body)
 {
     uint8_t frame[PEER_GREETING_MAX], *end = frame;
     struct handshake_self self = handshake_self_of(w->server, w->steady);
     enum handshake_fault fault;
 
-    if (!h->greeted) {
-        fault = handshake_greeted(&h->handshake, &self, header, body, &end);
+    if (!inbound->greeted) {
+        fault = handshake_greeted(&inbound->handshake, &self, header, body, &end);
         if (fault != HANDSHAKE_OK)
-            return inbound_turn_away(w, h->link, fault);
-        h->greeted = true;
-        if (h->handshake.seals)
-            return answer_and_seal(w, h, frame, (size_t)(end - frame));
+            return inbound_turn_away(w, inbound->link, fault);
+        inbound->greeted = true;
+        if (inbound->handshake.seals)
+            return answer_and_seal(w, inbound, frame, (size_t)(end - frame));
         out_append(&w->out, frame, (size_t)(end - frame));
         return true;
     }
     /* A frame that has arrived together with the HELLO was not encrypted. */
-    fault = h->handshake.seals && !tls_is_open(h->link->tls)
+    fault = inbound->handshake.seals && !tls_is_open(inbound->link->tls)
                 ? HANDSHAKE_NO_FRAME
-                : handshake_proven(&h->handshake, &self, header, body);
+                : handshake_proven(&inbound->handshake, &self, header, body);
     if (fault != HANDSHAKE_OK)
-        return inbound_turn_away(w, h->link, fault);
+        return inbound_turn_away(w, inbound->link, fault);
     /* The link is never refused, because clients of the other node would get misses. */
     if (atomic_fetch_add_explicit(&w->server->links, 1, memory_order_relaxed) ==
         (uint32_t)option_live(w->exec.options, cluster_links_max))
@@ -350,11 +350,11 @@ bool inbound_greet(struct worker *w, struct inbound *h, const struct peer_header
                   "links=%d: other nodes have more connections to this one than cluster-links-max. They need "
                   "files and memory, so use fewer threads, or raise the option",
                   option_live(w->exec.options, cluster_links_max) + 1);
-    h->proven = h->link->session.authenticated = true;
-    h->node = node_id_mark(&h->handshake.other);
-    unlist_stranger(w->links, h);
-    timers_cancel(&w->timers, &h->link->timer);
-    control_vouch(w->server->control, &h->handshake.other);
+    inbound->proven = inbound->link->session.authenticated = true;
+    inbound->node = node_id_mark(&inbound->handshake.other);
+    unlist_stranger(w->links, inbound);
+    timers_cancel(&w->timers, &inbound->link->timer);
+    control_vouch(w->server->control, &inbound->handshake.other);
     return true;
 }
 
@@ -362,11 +362,11 @@ bool inbound_greet(struct worker *w, struct inbound *h, const struct peer_header
 
 /* BLPOP and similar requests may have got an element, but were not woken yet. They are answered now, and so
  * are delayed reads. */
-static void answer_served(struct worker *w, struct inbound *h)
+static void answer_served(struct worker *w, struct inbound *inbound)
 {
     struct conn *next;
 
-    for (struct conn *c = h->waiting; c != NULL; c = next) {
+    for (struct conn *c = inbound->waiting; c != NULL; c = next) {
         next = c->next;
         if (!inbound_is_delayed(c) && !inbound_is_served(w, &c->session))
             continue;
@@ -377,26 +377,26 @@ static void answer_served(struct worker *w, struct inbound *h)
 
 /* Ends a link. The asking node learns which of its waiting requests were not executed. Then that node
  * has a moment to close the link itself, so that it gets all answers, also those of third nodes. */
-static void end(struct worker *w, struct inbound *h)
+static void end(struct worker *w, struct inbound *inbound)
 {
     struct conn *next;
 
-    h->ends = true;
+    inbound->ends = true;
     counter_add(w->exec.counters, link_key_removed, 1);
-    log_event(LOG_LEVEL_NOTICE, "link_ended", "addr=%s reason=\"%s\"", h->link->session.address,
-              secrets_have(control_secrets(w->server->control), h->handshake.key)
+    log_event(LOG_LEVEL_NOTICE, "link_ended", "addr=%s reason=\"%s\"", inbound->link->session.address,
+              secrets_have(control_secrets(w->server->control), inbound->handshake.key)
                   ? "it is not sealed, and cluster-links is 'sealed' now"
                   : "the key that proved it was taken away");
-    answer_served(w, h);
-    for (struct conn *c = h->waiting; c != NULL; c = next) {
+    answer_served(w, inbound);
+    for (struct conn *c = inbound->waiting; c != NULL; c = next) {
         next = c->next;
         if (!inbound_is_passed_on(c))
             inbound_withdraw(c);
     }
     /* Otherwise, a script could be the first to find out, and it cannot wait for a new link. */
-    inbound_put_status(inbound_answers(h->link), w, &(struct peer_header){.id = PEER_NO_CALL}, PEER_CLOSING);
-    if (!timers_set(&w->timers, &h->link->timer, after(w->steady, (span){GOODBYE_MS})))
-        conn_close(h->link);
+    inbound_put_status(inbound_answers(inbound->link), w, &(struct peer_header){.id = PEER_NO_CALL}, PEER_CLOSING);
+    if (!timers_set(&w->timers, &inbound->link->timer, after(w->steady, (span){GOODBYE_MS})))
+        conn_close(inbound->link);
 }
 
 static void follow_keys(struct worker *w)
@@ -429,28 +429,28 @@ void inbound_turn(struct worker *w)
 /* ---- for tests ---- */
 
 /* The requests of a client for one key form a list, and only the first one has been executed. */
-static void check_line(const struct inbound *h, const struct remote_request *g)
+static void check_line(const struct inbound *inbound, const struct remote_request *remote)
 {
-    CHECK(g->before == NULL || (g->before->behind == g && g->before->line == g->line));
-    CHECK(g->before == NULL || (g->stood_behind && (g->conn.session.holding & HOLDS_OF_REQUEST) == 0));
-    CHECK(g->behind == NULL || (g->behind->before == g && last_in_line(h, g->line) != g));
+    CHECK(remote->before == NULL || (remote->before->behind == remote && remote->before->line == remote->line));
+    CHECK(remote->before == NULL || (remote->stood_behind && (remote->conn.session.holding & HOLDS_OF_REQUEST) == 0));
+    CHECK(remote->behind == NULL || (remote->behind->before == remote && last_in_line(inbound, remote->line) != remote));
 }
 
 void inbound_check(const struct conn *link)
 {
-    const struct inbound *h = link->inbound;
+    const struct inbound *inbound = link->inbound;
     uint32_t waiting = 0;
 
-    CHECK(h->link == link && link->session.dialect == DIALECT_PEER && !link->is_request);
-    CHECK(h->greeted || !h->proven);
+    CHECK(inbound->link == link && link->session.dialect == DIALECT_PEER && !link->is_request);
+    CHECK(inbound->greeted || !inbound->proven);
     /* until its identity is proven, a link uses no other memory */
-    CHECK(h->proven || (h->waiting == NULL && h->spare == NULL));
-    CHECK(h->spare == NULL || h->spare->session.parked == PARK_NOT);
-    for (const struct conn *c = h->waiting; c != NULL; c = c->next, waiting++) {
-        CHECK(c->inbound == h && c->is_request && c != h->spare);
+    CHECK(inbound->proven || (inbound->waiting == NULL && inbound->spare == NULL));
+    CHECK(inbound->spare == NULL || inbound->spare->session.parked == PARK_NOT);
+    for (const struct conn *c = inbound->waiting; c != NULL; c = c->next, waiting++) {
+        CHECK(c->inbound == inbound && c->is_request && c != inbound->spare);
         conn_check(c);
         waits_check(c);
-        check_line(h, (const struct remote_request *)c);
+        check_line(inbound, (const struct remote_request *)c);
     }
-    CHECK(waiting == h->waiting_len);
+    CHECK(waiting == inbound->waiting_len);
 }

@@ -61,14 +61,14 @@ static inline struct remote_request *request_of(struct conn *c)
 }
 
 /* Makes sure that the link has a session for the next frame. Returns false if memory is short. */
-bool inbound_needs_spare(struct inbound *h);
+bool inbound_needs_spare(struct inbound *inbound);
 /* Returns the number of the line of a request: the same for all requests of one client for one key.
  * Returns 0 if the request has no client or no key, or was forwarded before. The last case matters while
  * slots move, when two nodes may each take the other for the holder: a request that comes back to a node
  * that has forwarded it must not wait there for itself. */
 uint64_t inbound_line(const struct exec *x, const struct asked *asked, const struct entry *e);
 /* Returns true if a request in the line of this one is waiting. */
-bool inbound_has_line(const struct exec *x, const struct inbound *h, const struct asked *asked,
+bool inbound_has_line(const struct exec *x, const struct inbound *inbound, const struct asked *asked,
                       const struct entry *e);
 /* Returns true if a third node may execute this request, so that it must not be reported as not executed.
  * What a BLPOP has taken there is put back instead. */
@@ -77,9 +77,9 @@ bool inbound_is_passed_on(const struct conn *request);
  * it was not executed, unless it was passed on. */
 void inbound_withdraw(struct conn *request);
 /* Returns the waiting request with this id, or NULL. */
-struct conn *inbound_find(const struct inbound *h, uint32_t id);
+struct conn *inbound_find(const struct inbound *inbound, uint32_t id);
 /* Lets a request wait, behind the other ones of its line. It must have been the spare request of the link. */
-void inbound_enlist(struct inbound *h, struct conn *request, uint64_t line);
+void inbound_enlist(struct inbound *inbound, struct conn *request, uint64_t line);
 
 /* Returns the buffer for answers that the link sends after the turn. */
 struct out *inbound_answers(struct conn *link);
@@ -100,7 +100,7 @@ void inbound_end_answer(struct worker *w, struct out *out, size_t mark, size_t p
 /* If this answer depends on a change that other nodes must be told first, keeps it until then
  * (net/withheld.h). The answer begins at the mark in the worker's `out`. Returns false if the link should be
  * closed. */
-bool inbound_hold(struct worker *w, const struct inbound *h, const struct peer_header *asked, size_t mark,
+bool inbound_hold(struct worker *w, const struct inbound *inbound, const struct peer_header *asked, size_t mark,
                   size_t pins);
 /* Returns true if the time of a request has passed. Its client has already been told that it failed, or
  * another node has executed it. */
@@ -108,21 +108,21 @@ bool inbound_is_late(struct worker *w, const struct peer_header *asked);
 bool inbound_is_question(const struct peer_header *header);
 /* Answers a question of the other node itself, not of a client. Returns false if the link should be closed.
  */
-bool inbound_answer_node(struct worker *w, const struct inbound *h, const struct peer_header *header,
+bool inbound_answer_node(struct worker *w, const struct inbound *inbound, const struct peer_header *header,
                          struct slice body);
 
 /* Executes the requests of a bundle in x->session, and writes their answer. `first` is the index of the first
  * one in the batch. */
-void inbound_run_bundle(struct worker *w, struct inbound *h, unsigned first);
+void inbound_run_bundle(struct worker *w, struct inbound *inbound, unsigned first);
 
 /* Handles one frame of the handshake. Returns false if the link should be closed. */
-bool inbound_greet(struct worker *w, struct inbound *h, const struct peer_header *header, struct slice body);
+bool inbound_greet(struct worker *w, struct inbound *inbound, const struct peer_header *header, struct slice body);
 /* Logs why a link is refused, and returns false. */
 bool inbound_turn_away(struct worker *w, const struct conn *link, enum handshake_fault fault);
 
 /* ---- delayed_reads.c ---- */
 /* Returns true if this entry of the batch has to wait, as the link's spare request. */
-bool inbound_delay(struct worker *w, struct inbound *h, const struct entry *e, const struct asked *asked);
+bool inbound_delay(struct worker *w, struct inbound *inbound, const struct entry *e, const struct asked *asked);
 /* Call it when a request is executed again or closed. Returns false if it was not delayed. */
 bool inbound_end_delay(struct conn *request);
 /* Does the steps of one turn, and wakes the requests that are ready. */

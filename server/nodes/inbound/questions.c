@@ -43,7 +43,7 @@ static bool is_committed(const struct worker *w, uint64_t group)
 }
 
 /* `fence_count` is the field of struct withheld. */
-static bool hold(struct worker *w, const struct inbound *h, const struct peer_header *asked, size_t mark,
+static bool hold(struct worker *w, const struct inbound *inbound, const struct peer_header *asked, size_t mark,
                  size_t pins, uint32_t fence_count)
 {
     uint64_t until = withheld_take_seen(&w->exec);
@@ -51,16 +51,16 @@ static bool hold(struct worker *w, const struct inbound *h, const struct peer_he
     if ((until == 0 || is_committed(w, until)) &&
         (fence_count == 0 || fence_count == atomic_load(&w->server->fence_count) + 1))
         return true;
-    if (!withheld_keep_answer(h->link, mark, pins, until, fence_count))
+    if (!withheld_keep_answer(inbound->link, mark, pins, until, fence_count))
         return false;
-    inbound_put_status(withheld_instead(h->link), w, asked, PEER_LOST);
+    inbound_put_status(withheld_instead(inbound->link), w, asked, PEER_LOST);
     return true;
 }
 
-bool inbound_hold(struct worker *w, const struct inbound *h, const struct peer_header *asked, size_t mark,
+bool inbound_hold(struct worker *w, const struct inbound *inbound, const struct peer_header *asked, size_t mark,
                   size_t pins)
 {
-    return w->server->standby == NULL || hold(w, h, asked, mark, pins, 0);
+    return w->server->standby == NULL || hold(w, inbound, asked, mark, pins, 0);
 }
 
 bool inbound_is_late(struct worker *w, const struct peer_header *asked)
@@ -131,12 +131,12 @@ static enum peer_status answer_in_batch(struct worker *w, struct node_question *
     return status;
 }
 
-bool inbound_answer_node(struct worker *w, const struct inbound *h, const struct peer_header *header,
+bool inbound_answer_node(struct worker *w, const struct inbound *inbound, const struct peer_header *header,
                          struct slice body)
 {
     const struct kind *kind = &kinds[header->kind];
-    struct node_question question = {.from = &h->handshake.other,
-                                     .link = &h->link->session,
+    struct node_question question = {.from = &inbound->handshake.other,
+                                     .link = &inbound->link->session,
                                      .header = header,
                                      .body = body,
                                      .fence_count = atomic_load(&w->server->fence_count)};
@@ -157,7 +157,7 @@ bool inbound_answer_node(struct worker *w, const struct inbound *h, const struct
         head.time_ms = (uint32_t)question.began_steady.ms;
     put_head(out, mark, pinned, &head, status);
     if (kind->waits_for_changes && w->server->standby != NULL)
-        alive = hold(w, h, header, mark, pins, header->kind == PEER_MOVE ? question.fence_count + 1 : 0);
+        alive = hold(w, inbound, header, mark, pins, header->kind == PEER_MOVE ? question.fence_count + 1 : 0);
     if (may_withhold_move)
         w->server->withheld_moves--;
     return alive;

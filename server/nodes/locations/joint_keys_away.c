@@ -87,21 +87,21 @@ static void leave_without_recipient(struct joint_keys *j, struct away *a)
 }
 
 /* The joint node has lost its keys of this node: from now on, this node serves them again, as missing. */
-static size_t give_up(struct joint_keys *j, struct recipient *t)
+static size_t give_up(struct joint_keys *j, struct recipient *r)
 {
     struct away *a, *next;
-    size_t keys = t->keys;
+    size_t keys = r->keys;
 
     for (a = j->away; a != NULL; a = next) {
         next = a->hh.next;
-        if (a->recipient == t && a->host != 0)
+        if (a->recipient == r && a->host != 0)
             leave_without_recipient(j, a);
-        else if (a->recipient == t)
+        else if (a->recipient == r)
             lose(j, a);
     }
-    CHECK(t->keys == 0 && t->wanted == 0);
-    t->since = j->number + 1;
-    t->lost = false;
+    CHECK(r->keys == 0 && r->wanted == 0);
+    r->since = j->number + 1;
+    r->lost = false;
     return keys;
 }
 
@@ -110,11 +110,11 @@ static struct recipient *recipient_of(struct joint_keys *j, const struct node_id
 {
     struct recipient *unused = NULL;
 
-    for (struct recipient *t = j->recipients; t < j->recipients + RECIPIENTS_MAX; t++) {
-        if (t->since != 0 && node_id_equals(&t->id, id))
-            return t;
-        if (t->keys == 0 && !is_before(now, t->until))
-            unused = t;
+    for (struct recipient *r = j->recipients; r < j->recipients + RECIPIENTS_MAX; r++) {
+        if (r->since != 0 && node_id_equals(&r->id, id))
+            return r;
+        if (r->keys == 0 && !is_before(now, r->until))
+            unused = r;
     }
     if (unused != NULL)
         *unused = (struct recipient){.id = *id, .since = j->number + 1};
@@ -126,20 +126,20 @@ bool joint_keys_give_grant(struct joint_keys *j, const struct node_id *recipient
 {
     instant until = after(now, (span){ms + ms / 4 + MARGIN_MS});
     LOCKED(&j->lock);
-    struct recipient *t = recipient_of(j, recipient, now);
-    bool may = t != NULL && ((t->process == process && !t->lost) || !is_before(now, t->until));
+    struct recipient *r = recipient_of(j, recipient, now);
+    bool may = r != NULL && ((r->process == process && !r->lost) || !is_before(now, r->until));
 
-    if (may && (t->process != process || t->lost)) {
-        give_up(j, t);
-        t->process = process;
+    if (may && (r->process != process || r->lost)) {
+        give_up(j, r);
+        r->process = process;
     }
-    if (may && is_before(t->until, until))
-        t->until = until;
+    if (may && is_before(r->until, until))
+        r->until = until;
     if (may)
-        t->heard = now;
+        r->heard = now;
     if (may)
         *grant = (struct joint_keys_grant){
-            .process = j->process, .since = t->since, .number = ++j->number, .ms = ms};
+            .process = j->process, .since = r->since, .number = ++j->number, .ms = ms};
     return may;
 }
 
@@ -197,7 +197,7 @@ bool joint_keys_leaves(struct joint_keys *j, uint8_t db, struct slice name, cons
 {
     LOCKED(&j->lock);
     struct away *a = find_away(j, db, name);
-    struct recipient *t = j->recipients;
+    struct recipient *r = j->recipients;
 
     if (a != NULL) {                   /* the joint node has lost the answer with the item */
         if (a->host != 0 || host != 0) /* the item may be retained, here or there */
@@ -207,14 +207,14 @@ bool joint_keys_leaves(struct joint_keys *j, uint8_t db, struct slice name, cons
         a->number = number > a->number ? number : a->number;
         return true;
     }
-    while (t < j->recipients + RECIPIENTS_MAX && (t->since == 0 || !node_id_equals(&t->id, recipient)))
-        t++;
-    if (t == j->recipients + RECIPIENTS_MAX) /* this took longer than its grant, and its place was needed */
+    while (r < j->recipients + RECIPIENTS_MAX && (r->since == 0 || !node_id_equals(&r->id, recipient)))
+        r++;
+    if (r == j->recipients + RECIPIENTS_MAX) /* this took longer than its grant, and its place was needed */
         return false;
     return !j->is_shut && HASH_COUNT(j->away) < most &&
            add_away(j, db, name,
                     &(struct away){
-                        .recipient = t, .number = number, .host = host, .place = (uint32_t)place}) != NULL;
+                        .recipient = r, .number = number, .host = host, .place = (uint32_t)place}) != NULL;
 }
 
 uint64_t joint_keys_scan_away(struct joint_keys *j, uint8_t db, uint64_t from, uint64_t to, size_t most,
@@ -355,9 +355,9 @@ void joint_keys_on_heard(struct joint_keys *j, const struct node_id *recipient, 
 {
     LOCKED(&j->lock);
 
-    for (struct recipient *t = j->recipients; t < j->recipients + RECIPIENTS_MAX; t++) {
-        if (node_id_equals(&t->id, recipient))
-            t->heard = now;
+    for (struct recipient *r = j->recipients; r < j->recipients + RECIPIENTS_MAX; r++) {
+        if (node_id_equals(&r->id, recipient))
+            r->heard = now;
     }
 }
 
@@ -367,13 +367,13 @@ size_t joint_keys_give_up(struct joint_keys *j, bool (*has_gone)(void *arg, cons
     size_t n = 0;
     LOCKED(&j->lock);
 
-    for (struct recipient *t = j->recipients; t < j->recipients + RECIPIENTS_MAX; t++) {
-        bool silent = t->wanted > 0 && !is_before(now, after(t->heard, silence));
+    for (struct recipient *r = j->recipients; r < j->recipients + RECIPIENTS_MAX; r++) {
+        bool silent = r->wanted > 0 && !is_before(now, after(r->heard, silence));
 
-        if (t->wanted == 0)
-            t->heard = now;
-        if (t->keys > 0 && !is_before(now, t->until) && (t->lost || silent || has_gone(arg, &t->id)))
-            n += give_up(j, t);
+        if (r->wanted == 0)
+            r->heard = now;
+        if (r->keys > 0 && !is_before(now, r->until) && (r->lost || silent || has_gone(arg, &r->id)))
+            n += give_up(j, r);
     }
     return n;
 }
@@ -385,8 +385,8 @@ void joint_keys_lose_all(struct joint_keys *j, bool (*lost)(void *arg, struct sl
 
     while (a != NULL && !lost(arg, joint_keys_name_in(a->id, a->len)))
         a = a->hh.next;
-    for (struct recipient *t = j->recipients; a != NULL && t < j->recipients + RECIPIENTS_MAX; t++)
-        t->lost |= t->keys > 0;
+    for (struct recipient *r = j->recipients; a != NULL && r < j->recipients + RECIPIENTS_MAX; r++)
+        r->lost |= r->keys > 0;
 }
 
 void joint_keys_outdate(struct joint_keys *j, bool (*is_swept)(void *arg, struct slice name), void *arg)

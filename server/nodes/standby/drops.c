@@ -56,107 +56,107 @@ static bool apply(struct server *server, unsigned owner, unsigned db, const stru
     return true;
 }
 
-static void forget(struct replica *e, struct doubtful_drop *d)
+static void forget(struct replica *replica, struct doubtful_drop *d)
 {
-    DL_DELETE(e->drops, d);
-    e->drops_bytes -= d->bytes;
+    DL_DELETE(replica->drops, d);
+    replica->drops_bytes -= d->bytes;
     free(d);
 }
 
-bool drops_apply(struct replica *e)
+bool drops_apply(struct replica *replica)
 {
-    while (e->drops != NULL && e->drops_bytes <= NOTED_BYTES &&
-           apply(e->server, e->owner, e->drops->db, e->drops->drop.len > 0 ? &e->drops->drop : NULL))
-        forget(e, e->drops);
-    return e->drops == NULL && e->scan == NULL;
+    while (replica->drops != NULL && replica->drops_bytes <= NOTED_BYTES &&
+           apply(replica->server, replica->owner, replica->drops->db, replica->drops->drop.len > 0 ? &replica->drops->drop : NULL))
+        forget(replica, replica->drops);
+    return replica->drops == NULL && replica->scan == NULL;
 }
 
-void drops_forget(struct replica *e)
+void drops_forget(struct replica *replica)
 {
-    while (e->drops != NULL)
-        forget(e, e->drops);
-    drop_scan_free(&e->scan);
+    while (replica->drops != NULL)
+        forget(replica, replica->drops);
+    drop_scan_free(&replica->scan);
 }
 
 /* If memory is short, the list stays for the next attempt. */
-static void begin_scan(struct replica *e)
+static void begin_scan(struct replica *replica)
 {
-    struct drop_scan *scan = drop_scan_new(e->server, e->owner);
+    struct drop_scan *scan = drop_scan_new(replica->server, replica->owner);
 
-    for (const struct doubtful_drop *d = e->drops; d != NULL && scan != NULL; d = d->next) {
+    for (const struct doubtful_drop *d = replica->drops; d != NULL && scan != NULL; d = d->next) {
         if (d->drop.len == 0)
-            hidden_flush(e->server, e->owner, d->db);
+            hidden_flush(replica->server, replica->owner, d->db);
         else if (!drop_scan_add(scan, &d->drop))
             drop_scan_free(&scan);
     }
     if (scan != NULL)
-        drops_forget(e);
-    e->scan = scan;
+        drops_forget(replica);
+    replica->scan = scan;
 }
 
-void drops_tend(struct replica *e)
+void drops_tend(struct replica *replica)
 {
-    if (e->state == REPLICA_OPEN && e->drops_bytes > DOUBTFUL_BYTES)
-        replica_set_state(e, REPLICA_CLOSED);
-    if (e->state != REPLICA_CLOSED || e->scan != NULL || drops_apply(e))
+    if (replica->state == REPLICA_OPEN && replica->drops_bytes > DOUBTFUL_BYTES)
+        replica_set_state(replica, REPLICA_CLOSED);
+    if (replica->state != REPLICA_CLOSED || replica->scan != NULL || drops_apply(replica))
         return;
-    CHECK(e->uses == 0);
-    begin_scan(e);
+    CHECK(replica->uses == 0);
+    begin_scan(replica);
 }
 
 bool drops_scan(struct replicas *all)
 {
     bool more = false;
 
-    for (struct replica *e = all->all; e < all->all + HIDDEN_REPLICAS; e++) {
-        if (e->scan == NULL)
+    for (struct replica *replica = all->all; replica < all->all + HIDDEN_REPLICAS; replica++) {
+        if (replica->scan == NULL)
             continue;
-        if (drop_scan_step(e->scan, all->local)) {
+        if (drop_scan_step(replica->scan, all->local)) {
             more = true;
             continue;
         }
         LOCKED(&all->lock);
-        drop_scan_free(&e->scan);
+        drop_scan_free(&replica->scan);
     }
     return more;
 }
 
-void drops_came(struct replica *e, unsigned db, const struct group_drop *drop)
+void drops_came(struct replica *replica, unsigned db, const struct group_drop *drop)
 {
     uint64_t hash = hash_of(db, drop);
     struct doubtful_drop *d;
 
-    DL_SEARCH_SCALAR(e->drops, d, hash, hash);
+    DL_SEARCH_SCALAR(replica->drops, d, hash, hash);
     if (d != NULL)
-        forget(e, d);
+        forget(replica, d);
     else
-        e->recent[e->recent_next++ % RECENT_DROPS] = (struct recent_drop){hash, clock_items().ms};
+        replica->recent[replica->recent_next++ % RECENT_DROPS] = (struct recent_drop){hash, clock_items().ms};
 }
 
-void drops_note_manifest(struct replica *e)
+void drops_note_manifest(struct replica *replica)
 {
     unsigned g = 0;
 
-    while (g < GRANULES_MAX && e->manifest->granules[g].recipient.boots == 0)
+    while (g < GRANULES_MAX && replica->manifest->granules[g].recipient.boots == 0)
         g++;
-    e->has_given_granules = g < GRANULES_MAX;
+    replica->has_given_granules = g < GRANULES_MAX;
 }
 
 /* If the holder dies before it has executed the command, all nodes are asked again. But a node of an older
  * version does not do that. And the holder may execute it and then fence this standby, which has no effect on
  * granules that it has already transferred. */
-void drops_heard(struct replica *e, int64_t sent_ms)
+void drops_heard(struct replica *replica, int64_t sent_ms)
 {
-    bool has_given = e->manifest != NULL && e->has_given_granules;
-    int64_t margin_ms = e->drops != NULL && (e->server->standby->is_mixed || has_given) ? SAME_MS : 0;
+    bool has_given = replica->manifest != NULL && replica->has_given_granules;
+    int64_t margin_ms = replica->drops != NULL && (replica->server->standby->is_mixed || has_given) ? SAME_MS : 0;
 
-    while (e->drops != NULL && e->drops->ms + margin_ms < sent_ms)
-        forget(e, e->drops);
+    while (replica->drops != NULL && replica->drops->ms + margin_ms < sent_ms)
+        forget(replica, replica->drops);
 }
 
-static bool has_come(struct replica *e, uint64_t hash, int64_t now_ms)
+static bool has_come(struct replica *replica, uint64_t hash, int64_t now_ms)
 {
-    for (struct recent_drop *r = e->recent; r < e->recent + RECENT_DROPS; r++) {
+    for (struct recent_drop *r = replica->recent; r < replica->recent + RECENT_DROPS; r++) {
         if (r->hash == hash && now_ms - r->ms < SAME_MS) {
             r->hash = 0;
             return true;
@@ -166,7 +166,7 @@ static bool has_come(struct replica *e, uint64_t hash, int64_t now_ms)
 }
 
 /* Returns false if there is no room. */
-static bool remember(struct replica *e, unsigned db, const struct group_drop *drop, uint64_t hash,
+static bool remember(struct replica *replica, unsigned db, const struct group_drop *drop, uint64_t hash,
                      int64_t now_ms)
 {
     unsigned count = drop != NULL ? drop->len : 0;
@@ -176,7 +176,7 @@ static bool remember(struct replica *e, unsigned db, const struct group_drop *dr
 
     for (unsigned i = 0; i < count; i++)
         bytes += drop->names[i].len;
-    if ((e->drops != NULL && e->drops_bytes + bytes > UNCONFIRMED_BYTES_MAX) || (d = malloc(bytes)) == NULL)
+    if ((replica->drops != NULL && replica->drops_bytes + bytes > UNCONFIRMED_BYTES_MAX) || (d = malloc(bytes)) == NULL)
         return false;
     *d = (struct doubtful_drop){.hash = hash, .ms = now_ms, .bytes = bytes, .db = db};
     if (drop != NULL)
@@ -185,8 +185,8 @@ static bool remember(struct replica *e, unsigned db, const struct group_drop *dr
     for (unsigned i = 0; i < count; text += drop->names[i++].len)
         d->names[i] =
             (struct slice){memcpy(text, drop->names[i].data, drop->names[i].len), drop->names[i].len};
-    DL_APPEND(e->drops, d);
-    e->drops_bytes += bytes;
+    DL_APPEND(replica->drops, d);
+    replica->drops_bytes += bytes;
     return true;
 }
 
@@ -197,9 +197,9 @@ static bool reach_closed(struct server *server, unsigned db, const struct group_
     bool fits = apply(server, HIDDEN_RETENTION, db, drop);
     LOCKED(&all->lock);
 
-    for (struct replica *e = all->all; fits && e < all->all + HIDDEN_REPLICAS; e++) {
-        e->has_last_drop = e->state == REPLICA_CLOSED;
-        fits = !e->has_last_drop || apply(server, e->owner, db, drop);
+    for (struct replica *replica = all->all; fits && replica < all->all + HIDDEN_REPLICAS; replica++) {
+        replica->has_last_drop = replica->state == REPLICA_CLOSED;
+        fits = !replica->has_last_drop || apply(server, replica->owner, db, drop);
     }
     return fits;
 }
@@ -213,14 +213,14 @@ static void reach_open(struct server *server, unsigned db, const struct group_dr
     int64_t now_ms = clock_items().ms;
     LOCKED(&all->lock);
 
-    for (struct replica *e = all->all; e < all->all + HIDDEN_REPLICAS; e++) {
-        if (e->state == REPLICA_CLOSED && (drop == NULL || !e->has_last_drop) &&
-            !apply(server, e->owner, db, drop)) {
-            hidden_flush(server, e->owner, db); /* a miss is better than an old value */
-        } else if (e->state == REPLICA_OPEN && !has_come(e, hash, now_ms) &&
-                   !remember(e, db, drop, hash, now_ms)) {
-            replica_set_state(e, REPLICA_VOID);
-            e->end = FEED_DELETED;
+    for (struct replica *replica = all->all; replica < all->all + HIDDEN_REPLICAS; replica++) {
+        if (replica->state == REPLICA_CLOSED && (drop == NULL || !replica->has_last_drop) &&
+            !apply(server, replica->owner, db, drop)) {
+            hidden_flush(server, replica->owner, db); /* a miss is better than an old value */
+        } else if (replica->state == REPLICA_OPEN && !has_come(replica, hash, now_ms) &&
+                   !remember(replica, db, drop, hash, now_ms)) {
+            replica_set_state(replica, REPLICA_VOID);
+            replica->end = FEED_DELETED;
         }
     }
 }

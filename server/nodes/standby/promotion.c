@@ -41,41 +41,41 @@ static struct replica *find(struct replicas *all, const struct holder *dead, boo
 {
     struct replica *found = NULL;
 
-    for (struct replica *e = all->all; e < all->all + HIDDEN_REPLICAS; e++) {
-        if ((e->state == REPLICA_CLOSED || (e->state == REPLICA_OPEN && !must_be_closed)) &&
-            e->manifest != NULL && holder_equals(&e->holder, dead) &&
-            (found == NULL || e->heard_ms > found->heard_ms))
-            found = e;
+    for (struct replica *replica = all->all; replica < all->all + HIDDEN_REPLICAS; replica++) {
+        if ((replica->state == REPLICA_CLOSED || (replica->state == REPLICA_OPEN && !must_be_closed)) &&
+            replica->manifest != NULL && holder_equals(&replica->holder, dead) &&
+            (found == NULL || replica->heard_ms > found->heard_ms))
+            found = replica;
     }
     return found;
 }
 
 /* Says for each database whether the holder had flushed it during its pull of the granule. */
-static void copy_flushes(const struct replica *e, unsigned g, bool *databases)
+static void copy_flushes(const struct replica *replica, unsigned g, bool *databases)
 {
-    for (unsigned db = 0; flushes_have_any(&e->manifest->flushes, g) && db < STORE_DATABASES_MAX; db++)
+    for (unsigned db = 0; flushes_have_any(&replica->manifest->flushes, g) && db < STORE_DATABASES_MAX; db++)
         databases[db] =
-            e->manifest->granules[g].source.boots > 0 && flushes_have(&e->manifest->flushes, db, g);
+            replica->manifest->granules[g].source.boots > 0 && flushes_have(&replica->manifest->flushes, db, g);
 }
 
 static bool close_replica(struct server *server, const struct holder *dead, unsigned granule,
                           struct manifest_entry *out, bool *flushed)
 {
     LOCKED(&server->standby->replicas->lock);
-    struct replica *e = find(server->standby->replicas, dead, false);
+    struct replica *replica = find(server->standby->replicas, dead, false);
 
-    if (e == NULL || e->is_applying || e->manifest->granules[granule].data_epoch.number == 0)
+    if (replica == NULL || replica->is_applying || replica->manifest->granules[granule].data_epoch.number == 0)
         return false;
-    if (e->state == REPLICA_OPEN || e->spare_ms != 0) {
-        replica_set_state(e, REPLICA_CLOSED);
-        e->spare_ms = 0;
-        e->needed_ms = clock_ticks_ms();
+    if (replica->state == REPLICA_OPEN || replica->spare_ms != 0) {
+        replica_set_state(replica, REPLICA_CLOSED);
+        replica->spare_ms = 0;
+        replica->needed_ms = clock_ticks_ms();
     }
-    if (!drops_apply(e))
+    if (!drops_apply(replica))
         return false;
-    CHECK(e->state == REPLICA_CLOSED);
-    *out = e->manifest->granules[granule];
-    copy_flushes(e, granule, flushed);
+    CHECK(replica->state == REPLICA_CLOSED);
+    *out = replica->manifest->granules[granule];
+    copy_flushes(replica, granule, flushed);
     return true;
 }
 
@@ -97,7 +97,7 @@ static void set_promotion(struct server *server, unsigned g, const struct holder
     struct replicas *all = server->standby->replicas;
     _Atomic uint8_t *offered = &hidden_of(server)->offered[g];
     LOCKED(&all->lock);
-    struct replica *e = find(all, dead, true);
+    struct replica *replica = find(all, dead, true);
     unsigned before = (all->taken_over[g] & OWNER) | *offered;
 
     all->taken_over[g] = *offered = 0;
@@ -109,19 +109,19 @@ static void set_promotion(struct server *server, unsigned g, const struct holder
     }
     if (promotion == PROMOTION_NONE)
         return;
-    if (e == NULL) {
+    if (replica == NULL) {
         if (promotion != PROMOTION_OFFERED)
             control_brought(server->control, (uint16_t)g);
         return;
     }
-    e->uses++;
-    copy_flushes(e, g, flushed);
+    replica->uses++;
+    copy_flushes(replica, g, flushed);
     if (promotion == PROMOTION_OFFERED)
-        *offered = (uint8_t)e->owner;
+        *offered = (uint8_t)replica->owner;
     else
-        all->taken_over[g] = (uint8_t)(e->owner | (promotion == PROMOTION_PULLED ? IS_SOURCE : 0) |
-                                       (e->manifest->granules[g].has_items ? HAS_ITEMS : 0));
-    all->has_notes_to_take[g] = promotion == PROMOTION_SERVED && e->manifest->granules[g].has_items;
+        all->taken_over[g] = (uint8_t)(replica->owner | (promotion == PROMOTION_PULLED ? IS_SOURCE : 0) |
+                                       (replica->manifest->granules[g].has_items ? HAS_ITEMS : 0));
+    all->has_notes_to_take[g] = promotion == PROMOTION_SERVED && replica->manifest->granules[g].has_items;
     all->has_promotions = true;
     server->standby->has_news = true;
 }
@@ -183,7 +183,7 @@ static bool is_of_taken_granule(void *arg, uint8_t db, struct slice name, const 
 }
 
 /* The moves of the dead node are unknown here, so its notes of arrival stay until the pull has ended. */
-static void take_notes(struct server *server, struct replica *e, enum note_kind kind, struct taking *t)
+static void take_notes(struct server *server, struct replica *replica, enum note_kind kind, struct taking *t)
 {
     struct store_local *local = server->standby->local;
     struct out names = {0};
@@ -191,11 +191,11 @@ static void take_notes(struct server *server, struct replica *e, enum note_kind 
     struct note note;
     uint8_t db;
 
-    (void)notes_select(e->notes, kind, is_of_taken_granule, t, SIZE_MAX, &names);
+    (void)notes_select(replica->notes, kind, is_of_taken_granule, t, SIZE_MAX, &names);
     for (struct slice list = {names.data, names.len}; key_name_cut(&list, &db, &name);) {
         struct key key = store_key_in(server->store, db, name);
 
-        if (!notes_get(e->notes, kind, &key, &note))
+        if (!notes_get(replica->notes, kind, &key, &note))
             continue;
         note.local = t->next->generation[routes_granule(t->next, slot_of_key(name))];
         if (kind == NOTE_ARRIVED)
@@ -216,18 +216,18 @@ void promotion_take_notes(struct server *server, const struct routes *next)
     struct taking t = {.all = all, .next = next};
 
     for (unsigned g = 0; g < next->view->rules.granules; g++) {
-        struct replica *e;
+        struct replica *replica;
 
         t.owner = all->taken_over[g] & OWNER;
         if (!is_taken(&t, g))
             continue;
-        e = replica_of(all, t.owner);
-        take_notes(server, e, NOTE_ARRIVED, &t);
-        take_notes(server, e, NOTE_AWAY, &t);
+        replica = replica_of(all, t.owner);
+        take_notes(server, replica, NOTE_ARRIVED, &t);
+        take_notes(server, replica, NOTE_AWAY, &t);
         if (g == 0) {
-            joint_keys_adopts(server->joint_keys, e->manifest->host);
+            joint_keys_adopts(server->joint_keys, replica->manifest->host);
             LOCKED(&all->lock);
-            e->has_guests_to_adopt = true;
+            replica->has_guests_to_adopt = true;
         }
         for (unsigned other = g; other < next->view->rules.granules; other++)
             all->has_notes_to_take[other] &= !is_taken(&t, other);
@@ -369,23 +369,23 @@ static bool is_home_of(struct worker *w, const struct key *key, uint64_t stay)
 }
 
 /* The key may have gone home and come here since, or this node may retain it for a later stay. */
-static void adopt(struct worker *w, struct replica *e, const struct key *key)
+static void adopt(struct worker *w, struct replica *replica, const struct key *key)
 {
     struct server *server = w->server;
     struct note guest, away;
     bool is_home;
 
-    if (!notes_get(e->notes, NOTE_GUEST, key, &guest))
+    if (!notes_get(replica->notes, NOTE_GUEST, key, &guest))
         return;
     is_home = is_home_of(w, key, guest.number);
     LOCKED(retention_lock(server, key));
-    if (guest.party == e->manifest->host && !notes_get(server->notes, NOTE_GUEST, key, NULL) &&
+    if (guest.party == replica->manifest->host && !notes_get(server->notes, NOTE_GUEST, key, NULL) &&
         (notes_get(server->notes, NOTE_AWAY, key, &away) ? away.number == guest.number : !is_home) &&
         notes_set(server->notes, NOTE_GUEST, key, &guest))
-        retain(w, e->owner, key, PEER_BACK);
+        retain(w, replica->owner, key, PEER_BACK);
     else
-        (void)take_out(w, e->owner, key, NULL);
-    (void)notes_set(e->notes, NOTE_GUEST, key, NULL);
+        (void)take_out(w, replica->owner, key, NULL);
+    (void)notes_set(replica->notes, NOTE_GUEST, key, NULL);
 }
 
 static bool any_note(void *arg, uint8_t db, struct slice name, const struct note *note)
@@ -398,25 +398,25 @@ static bool any_note(void *arg, uint8_t db, struct slice name, const struct note
 }
 
 /* Homes find out in their next tick which node serves granule 0 now. So it stays here for a moment. */
-static void adopt_some(struct worker *w, struct replica *e)
+static void adopt_some(struct worker *w, struct replica *replica)
 {
     struct out names = {0};
     struct slice name;
     uint8_t db;
 
-    (void)notes_select(e->notes, NOTE_GUEST, any_note, NULL, STEP_ITEMS, &names);
+    (void)notes_select(replica->notes, NOTE_GUEST, any_note, NULL, STEP_ITEMS, &names);
     for (struct slice list = {names.data, names.len}; key_name_cut(&list, &db, &name);) {
         struct key key = store_key_in(w->server->store, db, name);
 
-        adopt(w, e, &key);
+        adopt(w, replica, &key);
     }
     out_free(&names);
-    if (notes_count(e->notes, NOTE_GUEST) > 0)
+    if (notes_count(replica->notes, NOTE_GUEST) > 0)
         return;
-    joint_keys_on_adopted(w->server->joint_keys, e->manifest->host,
+    joint_keys_on_adopted(w->server->joint_keys, replica->manifest->host,
                           w->ticks_ms + w->exec.options->cluster_lease_ms);
     LOCKED(&w->server->standby->replicas->lock);
-    e->has_guests_to_adopt = false;
+    replica->has_guests_to_adopt = false;
 }
 
 /* ---- in the background ---- */
@@ -469,76 +469,76 @@ static bool is_retained_for_dead(void *arg, uint8_t db, struct slice name, const
 }
 
 /* Everything has been brought for the granules that this node has served during the whole search. */
-static void end_search(struct worker *w, struct replica *e)
+static void end_search(struct worker *w, struct replica *replica)
 {
     struct replicas *all = w->server->standby->replicas;
-    struct finding f = {.worker = w, .owner = e->owner};
+    struct finding f = {.worker = w, .owner = replica->owner};
 
     (void)notes_select(w->server->notes, NOTE_RETAINED, is_retained_for_dead, &f, SIZE_MAX, &f.names);
     bring_named(w, &f.names);
     for (unsigned g = 0; g < w->routes.routes->view->rules.granules; g++) {
-        if (all->searched[g] != e->owner)
+        if (all->searched[g] != replica->owner)
             continue;
         all->searched[g] = HIDDEN_NOBODY;
         all->is_brought[g] = true;
         if (all->taken_over[g] & HAS_ITEMS)
-            missed_expiries_take_over(&e->expiries, g);
+            missed_expiries_take_over(&replica->expiries, g);
         control_brought(w->server->control, (uint16_t)g);
     }
-    e->brings = false;
+    replica->brings = false;
 }
 
-static void bring_some(struct worker *w, struct replica *e)
+static void bring_some(struct worker *w, struct replica *replica)
 {
     struct hidden *hidden = hidden_of(w->server);
-    struct finding f = {.worker = w, .owner = e->owner};
+    struct finding f = {.worker = w, .owner = replica->owner};
 
-    while (e->bring_db < STORE_DATABASES_MAX && hidden->owners[e->bring_db] != e->owner)
-        e->bring_db++;
-    if (e->bring_db == STORE_DATABASES_MAX) {
-        end_search(w, e);
+    while (replica->bring_db < STORE_DATABASES_MAX && hidden->owners[replica->bring_db] != replica->owner)
+        replica->bring_db++;
+    if (replica->bring_db == STORE_DATABASES_MAX) {
+        end_search(w, replica);
         return;
     }
-    f.db = hidden->clients[e->bring_db];
-    e->bring_cursor =
-        store_scan(w->server->store, e->bring_db, e->bring_cursor, STEP_ITEMS, w->now, note_name, &f);
+    f.db = hidden->clients[replica->bring_db];
+    replica->bring_cursor =
+        store_scan(w->server->store, replica->bring_db, replica->bring_cursor, STEP_ITEMS, w->now, note_name, &f);
     bring_named(w, &f.names);
-    e->bring_db += e->bring_cursor == 0;
+    replica->bring_db += replica->bring_cursor == 0;
 }
 
 /* A search goes on only for granules that are still served. */
-static void follow_routes(struct worker *w, struct replica *e)
+static void follow_routes(struct worker *w, struct replica *replica)
 {
     struct replicas *all = w->server->standby->replicas;
-    bool begins = !e->brings;
+    bool begins = !replica->brings;
 
-    e->brings = false;
+    replica->brings = false;
     for (unsigned g = 0; g < w->routes.routes->view->rules.granules; g++) {
-        if (all->searched[g] == e->owner && !is_served_with(w, g, e->owner))
+        if (all->searched[g] == replica->owner && !is_served_with(w, g, replica->owner))
             all->searched[g] = HIDDEN_NOBODY;
-        else if (begins && !all->is_brought[g] && is_served_with(w, g, e->owner))
-            all->searched[g] = (uint8_t)e->owner;
-        e->brings |= all->searched[g] == e->owner;
+        else if (begins && !all->is_brought[g] && is_served_with(w, g, replica->owner))
+            all->searched[g] = (uint8_t)replica->owner;
+        replica->brings |= all->searched[g] == replica->owner;
     }
     if (begins)
-        e->bring_db = (unsigned)(e->bring_cursor = 0);
+        replica->bring_db = (unsigned)(replica->bring_cursor = 0);
 }
 
 /* Returns true if there was something to do. The gate may make this worker wait, and the feeds with it. */
-static bool use(struct worker *w, struct replica *e, bool adopts)
+static bool use(struct worker *w, struct replica *replica, bool adopts)
 {
     routes_enter(w->server, &w->routes);
-    follow_routes(w, e);
+    follow_routes(w, replica);
     routes_leave(&w->routes);
-    if (!adopts && !e->brings)
+    if (!adopts && !replica->brings)
         return false;
     (void)gate_enter(w->server->gate, w->index);
     routes_enter(w->server, &w->routes);
     if (adopts)
-        adopt_some(w, e);
-    follow_routes(w, e);
-    if (e->brings)
-        bring_some(w, e);
+        adopt_some(w, replica);
+    follow_routes(w, replica);
+    if (replica->brings)
+        bring_some(w, replica);
     routes_leave(&w->routes);
     gate_leave(w->server->gate, w->index);
     return true;

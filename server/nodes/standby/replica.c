@@ -72,33 +72,33 @@ static bool has_room_for(struct server *server, uint64_t bytes)
 }
 
 /* The caller holds the lock. */
-static void make_void(struct replica *e, enum feed_status why)
+static void make_void(struct replica *replica, enum feed_status why)
 {
-    if (e->state != REPLICA_OPEN)
+    if (replica->state != REPLICA_OPEN)
         return;
-    replica_set_state(e, REPLICA_VOID);
-    e->end = why;
+    replica_set_state(replica, REPLICA_VOID);
+    replica->end = why;
 }
 
-static bool has_kept_items(const struct replica *e)
+static bool has_kept_items(const struct replica *replica)
 {
     bool some = false;
 
-    for (int db = 0; db < e->server->options.databases && !some; db++)
-        some = hidden_find(e->server, e->owner, (unsigned)db, true) != 0;
+    for (int db = 0; db < replica->server->options.databases && !some; db++)
+        some = hidden_find(replica->server, replica->owner, (unsigned)db, true) != 0;
     return some;
 }
 
-static bool is_fed(const struct replica *e)
+static bool is_fed(const struct replica *replica)
 {
-    return e->feed_conn != NULL && clock_ticks_ms() - e->heard_ms < RELIED_ON_MS;
+    return replica->feed_conn != NULL && clock_ticks_ms() - replica->heard_ms < RELIED_ON_MS;
 }
 
 /* A holder that defers its fence has no other valid replica. */
-static bool may_be_relied_on(const struct replica *e)
+static bool may_be_relied_on(const struct replica *replica)
 {
-    return e->manifest != NULL && !e->is_superseded && !e->is_abandoned &&
-           option_live(&e->server->options, min_replicas_to_write) != 0;
+    return replica->manifest != NULL && !replica->is_superseded && !replica->is_abandoned &&
+           option_live(&replica->server->options, min_replicas_to_write) != 0;
 }
 
 /* Returns true if there were any. The caller holds the lock. */
@@ -106,12 +106,12 @@ static bool shed_spares(struct replicas *all)
 {
     bool some = false;
 
-    for (struct replica *e = all->all; e < all->all + HIDDEN_REPLICAS; e++) {
-        if ((e->state != REPLICA_OPEN && e->state != REPLICA_CLOSED) || e->spare_ms == 0 || e->uses > 0 ||
-            may_be_relied_on(e))
+    for (struct replica *replica = all->all; replica < all->all + HIDDEN_REPLICAS; replica++) {
+        if ((replica->state != REPLICA_OPEN && replica->state != REPLICA_CLOSED) || replica->spare_ms == 0 || replica->uses > 0 ||
+            may_be_relied_on(replica))
             continue;
-        replica_set_state(e, REPLICA_VOID);
-        e->end = FEED_OVER;
+        replica_set_state(replica, REPLICA_VOID);
+        replica->end = FEED_OVER;
         some = true;
     }
     return some;
@@ -124,10 +124,10 @@ static void shed_one(struct replicas *all)
 {
     struct replica *victim = NULL;
 
-    for (struct replica *e = all->all; e < all->all + HIDDEN_REPLICAS; e++) {
-        if (e->state == REPLICA_OPEN && has_kept_items(e) &&
-            (e->manifest == NULL || (victim == NULL && is_fed(e))))
-            victim = e;
+    for (struct replica *replica = all->all; replica < all->all + HIDDEN_REPLICAS; replica++) {
+        if (replica->state == REPLICA_OPEN && has_kept_items(replica) &&
+            (replica->manifest == NULL || (victim == NULL && is_fed(replica))))
+            victim = replica;
     }
     if (victim != NULL && victim->manifest == NULL)
         make_void(victim, FEED_NO_ROOM);
@@ -163,19 +163,19 @@ void standby_on_no_room(struct server *server)
 
 static uint8_t on_database(void *arg, unsigned number, bool is_kept, bool creates)
 {
-    struct replica *e = arg;
-    uint8_t db = hidden_find(e->server, e->owner, number, is_kept);
+    struct replica *replica = arg;
+    uint8_t db = hidden_find(replica->server, replica->owner, number, is_kept);
 
     if (db != 0 || !creates)
         return db;
     if (is_kept &&
-        hidden_create(e->server, HIDDEN_RETENTION, number, true) == 0) /* guests and offers need it */
+        hidden_create(replica->server, HIDDEN_RETENTION, number, true) == 0) /* guests and offers need it */
         return 0;
-    db = hidden_create(e->server, e->owner, number, is_kept);
-    if (is_kept && store_keep_version(e->server->store) == 0) {
-        LOCKED(&e->server->options_lock);
+    db = hidden_create(replica->server, replica->owner, number, is_kept);
+    if (is_kept && store_keep_version(replica->server->store) == 0) {
+        LOCKED(&replica->server->options_lock);
 
-        if (databases_keep(e->server) != NULL)
+        if (databases_keep(replica->server) != NULL)
             return 0;
     }
     return db;
@@ -183,34 +183,34 @@ static uint8_t on_database(void *arg, unsigned number, bool is_kept, bool create
 
 static void on_flush(void *arg, unsigned number)
 {
-    struct replica *e = arg;
+    struct replica *replica = arg;
 
-    hidden_flush(e->server, e->owner, number);
-    LOCKED(&e->server->standby->replicas->lock);
-    drops_came(e, number, NULL);
+    hidden_flush(replica->server, replica->owner, number);
+    LOCKED(&replica->server->standby->replicas->lock);
+    drops_came(replica, number, NULL);
 }
 
 /* The workers make room for more groups when they have removed the items of earlier ones. */
 static bool on_drop(void *arg, const struct group_drop *drop)
 {
-    struct replica *e = arg;
+    struct replica *replica = arg;
     unsigned tries = 0;
 
-    while (!hidden_drop(e->server, e->owner, drop)) {
+    while (!hidden_drop(replica->server, replica->owner, drop)) {
         if (++tries > DROP_TRIES)
             return false;
         usleep(1000);
     }
-    LOCKED(&e->server->standby->replicas->lock);
-    drops_came(e, drop->db, drop);
+    LOCKED(&replica->server->standby->replicas->lock);
+    drops_came(replica, drop->db, drop);
     return true;
 }
 
 static bool on_note(void *arg, struct slice note)
 {
-    const struct replica *e = arg;
+    const struct replica *replica = arg;
 
-    return notes_apply(e->notes, note);
+    return notes_apply(replica->notes, note);
 }
 
 /* ---- replicas ---- */
@@ -225,16 +225,16 @@ static void close_feed_conn(struct feed_conn *in)
 
 static bool put_status(struct feed_conn *in, enum feed_status status)
 {
-    const struct replica *e = in->replica;
+    const struct replica *replica = in->replica;
     const size_t bytes = FEED_STATUS_BYTES + 1;
     struct feed_message m = {
-        FEED_STATUS, e != NULL ? e->applied : 0, clock_items().ms, in->read_ms, {NULL, bytes}};
+        FEED_STATUS, replica != NULL ? replica->applied : 0, clock_items().ms, in->read_ms, {NULL, bytes}};
     uint8_t *to;
 
     feed_put_head(&in->wire.out, &m);
     to = number_put(out_room(&in->wire.out, bytes), status, 1);
     to = number_put(to, in->replicas->is_full, 1);
-    to = number_put(to, e != NULL ? replay_report(e->replay).copies_refused : 0, 8);
+    to = number_put(to, replica != NULL ? replay_report(replica->replay).copies_refused : 0, 8);
     out_commit(&in->wire.out, number_put(to, FEED_KNOWS_FLUSHES, 1));
     return feed_wire_send(&in->wire);
 }
@@ -252,78 +252,78 @@ static void refuse(struct feed_conn *in, enum feed_status status)
 }
 
 /* No other thread uses a void replica. */
-static void free_replica(struct replicas *all, struct replica *e)
+static void free_replica(struct replicas *all, struct replica *replica)
 {
-    if (e->feed_conn != NULL)
-        refuse(e->feed_conn, e->end);
-    if (has_kept_items(e)) {
+    if (replica->feed_conn != NULL)
+        refuse(replica->feed_conn, replica->end);
+    if (has_kept_items(replica)) {
         all->freed_ms = clock_ticks_ms();
         for (struct replica *other = all->all; other < all->all + HIDDEN_REPLICAS; other++)
             other->unwanted_ms = 0; /* there may be enough room now */
     }
-    hidden_release(all->server, e->owner);
-    replay_end(&e->replay);
-    notes_clear(e->notes);
-    missed_expiries_clear(&e->expiries);
+    hidden_release(all->server, replica->owner);
+    replay_end(&replica->replay);
+    notes_clear(replica->notes);
+    missed_expiries_clear(&replica->expiries);
     LOCKED(&all->lock);
-    drops_forget(e);
-    free(e->manifest);
-    e->manifest = NULL;
-    replica_set_state(e, REPLICA_FREE);
+    drops_forget(replica);
+    free(replica->manifest);
+    replica->manifest = NULL;
+    replica_set_state(replica, REPLICA_FREE);
 }
 
 static void free_void(struct replicas *all)
 {
-    for (struct replica *e = all->all; e < all->all + HIDDEN_REPLICAS; e++) {
+    for (struct replica *replica = all->all; replica < all->all + HIDDEN_REPLICAS; replica++) {
         bool is_void;
 
         pthread_mutex_lock(&all->lock);
-        is_void = e->state == REPLICA_VOID;
+        is_void = replica->state == REPLICA_VOID;
         pthread_mutex_unlock(&all->lock);
-        if (is_void && replica_set_aside(e))
-            free_replica(all, e);
+        if (is_void && replica_set_aside(replica))
+            free_replica(all, replica);
     }
 }
 
 static struct replica *begin_replica(struct replicas *all, const struct holder *holder, uint64_t session)
 {
     LOCKED(&all->lock);
-    struct replica *e = all->all;
+    struct replica *replica = all->all;
     struct replay_replica calls = {on_database, on_flush, on_drop, on_note, NULL};
 
-    while (e < all->all + HIDDEN_REPLICAS && e->state != REPLICA_FREE)
-        e++;
-    if (e == all->all + HIDDEN_REPLICAS || (e->notes == NULL && (e->notes = notes_new()) == NULL))
+    while (replica < all->all + HIDDEN_REPLICAS && replica->state != REPLICA_FREE)
+        replica++;
+    if (replica == all->all + HIDDEN_REPLICAS || (replica->notes == NULL && (replica->notes = notes_new()) == NULL))
         return NULL;
-    calls.arg = e;
-    if ((e->replay = replay_begin_replica(all->server, all->local, &calls)) == NULL)
+    calls.arg = replica;
+    if ((replica->replay = replay_begin_replica(all->server, all->local, &calls)) == NULL)
         return NULL;
-    replica_set_state(e, REPLICA_OPEN);
-    e->holder = *holder;
-    e->session = session;
-    e->applied = 0;
-    e->has_guests_to_adopt = e->is_superseded = false;
-    e->unwanted_ms = e->spare_ms = 0;
-    e->needed_ms = clock_ticks_ms();
-    memset(e->recent, 0, sizeof e->recent);
-    return e;
+    replica_set_state(replica, REPLICA_OPEN);
+    replica->holder = *holder;
+    replica->session = session;
+    replica->applied = 0;
+    replica->has_guests_to_adopt = replica->is_superseded = false;
+    replica->unwanted_ms = replica->spare_ms = 0;
+    replica->needed_ms = clock_ticks_ms();
+    memset(replica->recent, 0, sizeof replica->recent);
+    return replica;
 }
 
 /* The holder may vanish before its new full sync is complete, and the old replica may still be valid then.
  * With min-replicas-to-write, the holder relies on that. The caller holds the lock. */
-static void abandon(struct replica *e, enum feed_start start)
+static void abandon(struct replica *replica, enum feed_start start)
 {
-    if (e->manifest == NULL || !store_has_keep_rules(e->server->store)) {
-        make_void(e, FEED_OVER);
+    if (replica->manifest == NULL || !store_has_keep_rules(replica->server->store)) {
+        make_void(replica, FEED_OVER);
         return;
     }
-    if (e->feed_conn != NULL)
-        close_feed_conn(e->feed_conn);
-    e->is_abandoned = start != FEED_IS_NEW_UNFENCED;
-    if (!e->is_abandoned)
-        e->spare_ms = 0; /* its time as a spare begins again */
-    else if (e->state == REPLICA_OPEN)
-        e->spare_ms = clock_ticks_ms();
+    if (replica->feed_conn != NULL)
+        close_feed_conn(replica->feed_conn);
+    replica->is_abandoned = start != FEED_IS_NEW_UNFENCED;
+    if (!replica->is_abandoned)
+        replica->spare_ms = 0; /* its time as a spare begins again */
+    else if (replica->state == REPLICA_OPEN)
+        replica->spare_ms = clock_ticks_ms();
 }
 
 /* Returns the open replica of this session. A process that begins a new one has given up the others. */
@@ -333,13 +333,13 @@ static struct replica *find_session(struct replicas *all, const struct holder *h
     LOCKED(&all->lock);
     struct replica *found = NULL;
 
-    for (struct replica *e = all->all; e < all->all + HIDDEN_REPLICAS; e++) {
-        if ((e->state != REPLICA_OPEN && e->state != REPLICA_CLOSED) || !holder_equals(&e->holder, holder))
+    for (struct replica *replica = all->all; replica < all->all + HIDDEN_REPLICAS; replica++) {
+        if ((replica->state != REPLICA_OPEN && replica->state != REPLICA_CLOSED) || !holder_equals(&replica->holder, holder))
             continue;
-        if (e->session == session && e->state == REPLICA_OPEN)
-            found = e;
+        if (replica->session == session && replica->state == REPLICA_OPEN)
+            found = replica;
         else if (start != FEED_RESUMES)
-            abandon(e, start);
+            abandon(replica, start);
     }
     return found;
 }
@@ -348,12 +348,12 @@ static struct replica *find_session(struct replicas *all, const struct holder *h
 static bool uses_replica_of(struct replicas *all, const struct holder *holder)
 {
     LOCKED(&all->lock);
-    const struct replica *e = all->all;
+    const struct replica *replica = all->all;
 
-    while (e < all->all + HIDDEN_REPLICAS &&
-           !(e->state == REPLICA_CLOSED && e->uses > 0 && holder_equals(&e->holder, holder)))
-        e++;
-    return e < all->all + HIDDEN_REPLICAS;
+    while (replica < all->all + HIDDEN_REPLICAS &&
+           !(replica->state == REPLICA_CLOSED && replica->uses > 0 && holder_equals(&replica->holder, holder)))
+        replica++;
+    return replica < all->all + HIDDEN_REPLICAS;
 }
 
 /* Returns true if it has given up spares. */
@@ -363,8 +363,8 @@ static bool make_room_for(struct replicas *all, uint64_t bytes, bool is_new_repl
     unsigned used = 0;
     LOCKED(&all->lock);
 
-    for (const struct replica *e = all->all; e < all->all + HIDDEN_REPLICAS; e++)
-        used += e->state != REPLICA_FREE;
+    for (const struct replica *replica = all->all; replica < all->all + HIDDEN_REPLICAS; replica++)
+        used += replica->state != REPLICA_FREE;
     return (!fits || (is_new_replica && used == HIDDEN_REPLICAS)) && shed_spares(all);
 }
 
@@ -374,26 +374,26 @@ static void greet(struct replicas *all, struct feed_conn *in)
     uint64_t session = number_get(in->question, 8);
     enum feed_start start = in->question[24];
     bool is_new = start != FEED_RESUMES;
-    struct replica *e = find_session(all, &holder, session, start);
+    struct replica *replica = find_session(all, &holder, session, start);
 
-    if (e == NULL && is_new)
+    if (replica == NULL && is_new)
         (void)make_room_for(all, number_get(in->question + 16, 8), true);
     free_void(all);
-    if (e == NULL && (!is_new || server_is_stopping(all->server) || uses_replica_of(all, &holder))) {
+    if (replica == NULL && (!is_new || server_is_stopping(all->server) || uses_replica_of(all, &holder))) {
         refuse(in, is_new ? FEED_DELETED : FEED_OVER);
         return;
     }
-    if (e == NULL && (!(is_freeing(all) || has_room_for(all->server, number_get(in->question + 16, 8))) ||
-                      (e = begin_replica(all, &holder, session)) == NULL)) {
+    if (replica == NULL && (!(is_freeing(all) || has_room_for(all->server, number_get(in->question + 16, 8))) ||
+                      (replica = begin_replica(all, &holder, session)) == NULL)) {
         refuse(in, FEED_NO_ROOM);
         return;
     }
-    if (e->feed_conn != NULL)
-        close_feed_conn(e->feed_conn);
-    e->feed_conn = in;
-    e->is_abandoned = false;
-    e->heard_ms = clock_ticks_ms();
-    in->replica = e;
+    if (replica->feed_conn != NULL)
+        close_feed_conn(replica->feed_conn);
+    replica->feed_conn = in;
+    replica->is_abandoned = false;
+    replica->heard_ms = clock_ticks_ms();
+    in->replica = replica;
     if (!put_status(in, FEED_GOES_ON))
         close_feed_conn(in);
 }
@@ -403,15 +403,15 @@ static void greet(struct replicas *all, struct feed_conn *in)
 /* A closed replica ends later, because a claim may still use it. The caller holds the lock. */
 static void supersede_others(struct replicas *all, const struct replica *newest)
 {
-    for (struct replica *e = all->all; e < all->all + HIDDEN_REPLICAS; e++) {
-        if (e == newest || !holder_equals(&e->holder, &newest->holder))
+    for (struct replica *replica = all->all; replica < all->all + HIDDEN_REPLICAS; replica++) {
+        if (replica == newest || !holder_equals(&replica->holder, &newest->holder))
             continue;
-        e->is_superseded = true;
-        make_void(e, FEED_OVER);
+        replica->is_superseded = true;
+        make_void(replica, FEED_OVER);
     }
 }
 
-static enum feed_status take_manifest(struct replicas *all, struct replica *e, struct slice bytes)
+static enum feed_status take_manifest(struct replicas *all, struct replica *replica, struct slice bytes)
 {
     struct manifest *manifest = malloc(sizeof *manifest);
 
@@ -420,24 +420,24 @@ static enum feed_status take_manifest(struct replicas *all, struct replica *e, s
         return FEED_DELETED;
     }
     LOCKED(&all->lock);
-    if (e->manifest == NULL)
-        supersede_others(all, e);
-    free(e->manifest);
-    e->manifest = manifest;
-    drops_note_manifest(e);
+    if (replica->manifest == NULL)
+        supersede_others(all, replica);
+    free(replica->manifest);
+    replica->manifest = manifest;
+    drops_note_manifest(replica);
     return FEED_GOES_ON;
 }
 
 /* A change that does not fit its key has come too late, so the replica is incomplete. */
-static enum feed_status take_records(struct replicas *all, struct replica *e, const struct feed_message *m,
+static enum feed_status take_records(struct replicas *all, struct replica *replica, const struct feed_message *m,
                                      struct blob *large)
 {
-    struct replay_report before = replay_report(e->replay), after;
+    struct replay_report before = replay_report(replica->replay), after;
     enum replay_status status;
 
-    replay_set_ahead(e->replay, m->other_ms + REPLICA_LATE_MS);
-    status = large != NULL ? replay_large_frame(e->replay, m->body, large) : replay_frame(e->replay, m->body);
-    after = replay_report(e->replay);
+    replay_set_ahead(replica->replay, m->other_ms + REPLICA_LATE_MS);
+    status = large != NULL ? replay_large_frame(replica->replay, m->body, large) : replay_frame(replica->replay, m->body);
+    after = replay_report(replica->replay);
     if (after.copies != before.copies || after.prolonged != before.prolonged) {
         all->copies += after.copies - before.copies;
         all->prolonged += after.prolonged - before.prolonged;
@@ -447,16 +447,16 @@ static enum feed_status take_records(struct replicas *all, struct replica *e, co
     return status == REPLAY_OK && after.mismatches == 0 ? FEED_GOES_ON : FEED_DELETED;
 }
 
-static enum feed_status take(struct replicas *all, struct replica *e, const struct feed_message *m,
+static enum feed_status take(struct replicas *all, struct replica *replica, const struct feed_message *m,
                              struct blob *large)
 {
     if (m->kind == FEED_BEAT)
         return FEED_GOES_ON;
-    if ((m->kind != FEED_RECORDS && m->kind != FEED_MANIFEST) || m->number != e->applied + 1)
+    if ((m->kind != FEED_RECORDS && m->kind != FEED_MANIFEST) || m->number != replica->applied + 1)
         return FEED_DELETED;
-    CHECK(e->is_applying && e->uses == 0);
-    e->applied++;
-    return m->kind == FEED_MANIFEST ? take_manifest(all, e, m->body) : take_records(all, e, m, large);
+    CHECK(replica->is_applying && replica->uses == 0);
+    replica->applied++;
+    return m->kind == FEED_MANIFEST ? take_manifest(all, replica, m->body) : take_records(all, replica, m, large);
 }
 
 static enum feed_status take_large(struct replicas *all, struct feed_conn *in, struct feed_message *m)
@@ -496,35 +496,35 @@ static enum feed_status expect_large(struct replicas *all, struct feed_wire *wir
 /* Returns false if the replica takes no more messages. */
 static bool take_all(struct replicas *all, struct feed_conn *in)
 {
-    struct replica *e = in->replica;
+    struct replica *replica = in->replica;
     enum feed_status status = FEED_GOES_ON;
     struct feed_message m = {0};
     bool is_open;
 
     pthread_mutex_lock(&all->lock);
-    is_open = e->is_applying = e->state == REPLICA_OPEN;
+    is_open = replica->is_applying = replica->state == REPLICA_OPEN;
     pthread_mutex_unlock(&all->lock);
     if (is_open && in->wire.large != NULL)
         status = take_large(all, in, &m);
     while (is_open && status == FEED_GOES_ON && feed_wire_next(&in->wire, &m)) {
         in->read_ms = m.time_ms;
-        status = take(all, e, &m, NULL);
+        status = take(all, replica, &m, NULL);
     }
     if (is_open && status == FEED_GOES_ON && feed_wire_expected(&in->wire) >= SPENT_BUFFER_MIN)
         status = expect_large(all, &in->wire);
     LOCKED(&all->lock);
-    e->is_applying = false;
-    e->heard_ms = clock_ticks_ms();
-    if (status == FEED_GOES_ON && e->unwanted_ms != 0 && m.kind != 0 &&
-        m.time_ms + m.other_ms >= e->unwanted_ms)
+    replica->is_applying = false;
+    replica->heard_ms = clock_ticks_ms();
+    if (status == FEED_GOES_ON && replica->unwanted_ms != 0 && m.kind != 0 &&
+        m.time_ms + m.other_ms >= replica->unwanted_ms)
         status = FEED_NO_ROOM;
     if (status != FEED_GOES_ON) {
-        make_void(e, status);
+        make_void(replica, status);
     } else if (m.kind != 0) {
-        drops_heard(e, m.time_ms + m.other_ms);
-        missed_expiries_heard(&e->expiries, m.time_ms + m.other_ms);
+        drops_heard(replica, m.time_ms + m.other_ms);
+        missed_expiries_heard(&replica->expiries, m.time_ms + m.other_ms);
     }
-    return e->state == REPLICA_OPEN;
+    return replica->state == REPLICA_OPEN;
 }
 
 static void on_ready(struct loop_source *source, unsigned events)
@@ -559,48 +559,48 @@ static bool lives(const struct view *view, const struct holder *holder)
 }
 
 /* Without a majority of the voters, nobody can claim a granule for a long time. */
-static bool may_be_claimed(const struct replica *e, const struct view *view)
+static bool may_be_claimed(const struct replica *replica, const struct view *view)
 {
     unsigned g = 0;
 
     while (g < view->rules.granules &&
-           (e->manifest->granules[g].data_epoch.number == 0 || view->holder[g] != NOBODY))
+           (replica->manifest->granules[g].data_epoch.number == 0 || view->holder[g] != NOBODY))
         g++;
     return g < view->rules.granules;
 }
 
-static bool is_needed(struct replica *e, const struct view *view, int64_t now_ms)
+static bool is_needed(struct replica *replica, const struct view *view, int64_t now_ms)
 {
-    bool holder_lives = lives(view, &e->holder);
+    bool holder_lives = lives(view, &replica->holder);
 
-    if (e->state == REPLICA_OPEN && holder_lives) {
-        e->needed_ms = now_ms;
-        if (e->is_abandoned)
+    if (replica->state == REPLICA_OPEN && holder_lives) {
+        replica->needed_ms = now_ms;
+        if (replica->is_abandoned)
             return false;
-        return now_ms - e->heard_ms < (e->feed_conn != NULL  ? SILENT_MS
-                                       : e->manifest != NULL ? UNCONNECTED_MS
+        return now_ms - replica->heard_ms < (replica->feed_conn != NULL  ? SILENT_MS
+                                       : replica->manifest != NULL ? UNCONNECTED_MS
                                                              : RELIED_ON_MS);
     }
-    if (e->manifest == NULL)
-        return now_ms - e->heard_ms < RELIED_ON_MS; /* this node may not know the holder yet */
-    if (e->uses > 0 || e->has_guests_to_adopt || may_be_claimed(e, view))
-        e->needed_ms = now_ms;
-    return now_ms - e->needed_ms < CLAIM_LEASES * (int64_t)e->server->options.cluster_lease_ms;
+    if (replica->manifest == NULL)
+        return now_ms - replica->heard_ms < RELIED_ON_MS; /* this node may not know the holder yet */
+    if (replica->uses > 0 || replica->has_guests_to_adopt || may_be_claimed(replica, view))
+        replica->needed_ms = now_ms;
+    return now_ms - replica->needed_ms < CLAIM_LEASES * (int64_t)replica->server->options.cluster_lease_ms;
 }
 
 /* A holder that has stopped feeding this node may have no other replica yet. Only the voters know whether
  * this one is still valid, so it stays for a while as a spare. */
-static bool may_stay(struct replica *e, const struct view *view, int64_t now_ms)
+static bool may_stay(struct replica *replica, const struct view *view, int64_t now_ms)
 {
-    if (is_needed(e, view, now_ms)) {
-        e->spare_ms = 0;
+    if (is_needed(replica, view, now_ms)) {
+        replica->spare_ms = 0;
         return true;
     }
-    if (e->spare_ms == 0)
-        e->spare_ms = now_ms;
-    return e->manifest != NULL && !e->is_superseded && lives(view, &e->holder) &&
-           store_has_keep_rules(e->server->store) &&
-           now_ms - e->spare_ms < SPARE_LEASES * (int64_t)e->server->options.cluster_lease_ms;
+    if (replica->spare_ms == 0)
+        replica->spare_ms = now_ms;
+    return replica->manifest != NULL && !replica->is_superseded && lives(view, &replica->holder) &&
+           store_has_keep_rules(replica->server->store) &&
+           now_ms - replica->spare_ms < SPARE_LEASES * (int64_t)replica->server->options.cluster_lease_ms;
 }
 
 static void forget_old(struct replicas *all, int64_t now_ms)
@@ -608,12 +608,12 @@ static void forget_old(struct replicas *all, int64_t now_ms)
     const struct routes *r = routes_pin_current(all->server);
     LOCKED(&all->lock);
 
-    for (struct replica *e = all->all; r != NULL && e < all->all + HIDDEN_REPLICAS; e++) {
-        replica_follow_losses(e, r);
-        drops_tend(e);
-        if ((e->state == REPLICA_OPEN || e->state == REPLICA_CLOSED) && !may_stay(e, r->view, now_ms)) {
-            replica_set_state(e, REPLICA_VOID);
-            e->end = FEED_OVER;
+    for (struct replica *replica = all->all; r != NULL && replica < all->all + HIDDEN_REPLICAS; replica++) {
+        replica_follow_losses(replica, r);
+        drops_tend(replica);
+        if ((replica->state == REPLICA_OPEN || replica->state == REPLICA_CLOSED) && !may_stay(replica, r->view, now_ms)) {
+            replica_set_state(replica, REPLICA_VOID);
+            replica->end = FEED_OVER;
         }
     }
     routes_unpin(&r);
@@ -706,8 +706,8 @@ static void give_up_all(struct replicas *all)
 
     on_wake(&all->source, 0);
     pthread_mutex_lock(&all->lock);
-    for (struct replica *e = all->all; e < all->all + HIDDEN_REPLICAS; e++)
-        make_void(e, FEED_DELETED);
+    for (struct replica *replica = all->all; replica < all->all + HIDDEN_REPLICAS; replica++)
+        make_void(replica, FEED_DELETED);
     pthread_mutex_unlock(&all->lock);
     for (struct feed_conn *in = all->feed_conns; in != NULL; in = next) {
         next = in->next;
@@ -717,8 +717,8 @@ static void give_up_all(struct replicas *all)
         free(in);
     }
     all->feed_conns = NULL;
-    for (struct replica *e = all->all; e < all->all + HIDDEN_REPLICAS; e++)
-        (void)replica_set_aside(e); /* control_stop() waits for the files */
+    for (struct replica *replica = all->all; replica < all->all + HIDDEN_REPLICAS; replica++)
+        (void)replica_set_aside(replica); /* control_stop() waits for the files */
 }
 
 static void *run(void *arg)
@@ -776,12 +776,12 @@ void replicas_free(struct replicas **replicas)
     *replicas = NULL;
     if (all == NULL)
         return;
-    for (struct replica *e = all->all; e < all->all + HIDDEN_REPLICAS; e++) {
-        drops_forget(e);
-        replay_end(&e->replay);
-        notes_free(&e->notes);
-        missed_expiries_free(&e->expiries);
-        free(e->manifest);
+    for (struct replica *replica = all->all; replica < all->all + HIDDEN_REPLICAS; replica++) {
+        drops_forget(replica);
+        replay_end(&replica->replay);
+        notes_free(&replica->notes);
+        missed_expiries_free(&replica->expiries);
+        free(replica->manifest);
     }
     store_local_free(&all->local);
     loop_free(&all->loop);
@@ -800,12 +800,12 @@ enum departure standby_departure(struct server *server)
     if (all == NULL)
         return worst;
     LOCKED(&all->lock);
-    for (const struct replica *e = all->all; e < all->all + HIDDEN_REPLICAS; e++) {
-        if (e->state != REPLICA_OPEN || e->manifest == NULL)
+    for (const struct replica *replica = all->all; replica < all->all + HIDDEN_REPLICAS; replica++) {
+        if (replica->state != REPLICA_OPEN || replica->manifest == NULL)
             continue;
-        if (clock_ticks_ms() - e->heard_ms < RELIED_ON_MS)
+        if (clock_ticks_ms() - replica->heard_ms < RELIED_ON_MS)
             return DEPARTURE_IS_STANDBY;
-        if (e->needed_ms + RELIED_ON_MS > clock_ticks_ms() && e->feed_conn != NULL)
+        if (replica->needed_ms + RELIED_ON_MS > clock_ticks_ms() && replica->feed_conn != NULL)
             worst = DEPARTURE_WAITS;
     }
     return worst;

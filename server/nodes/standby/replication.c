@@ -46,9 +46,9 @@ struct feed *replication_standby(struct standby *s)
 
 static struct cooldown *find_cooldown(struct standby *s, const struct holder *node)
 {
-    for (struct cooldown *n = s->cooldown; n < s->cooldown + COOLDOWNS; n++) {
-        if (holder_equals(&n->node, node))
-            return n;
+    for (struct cooldown *cooldown = s->cooldown; cooldown < s->cooldown + COOLDOWNS; cooldown++) {
+        if (holder_equals(&cooldown->node, node))
+            return cooldown;
     }
     return NULL;
 }
@@ -57,8 +57,8 @@ static struct cooldown *least_cooldown(struct standby *s)
 {
     struct cooldown *least = s->cooldown;
 
-    for (struct cooldown *n = s->cooldown; n < s->cooldown + COOLDOWNS; n++)
-        least = n->until_ms < least->until_ms ? n : least;
+    for (struct cooldown *cooldown = s->cooldown; cooldown < s->cooldown + COOLDOWNS; cooldown++)
+        least = cooldown->until_ms < least->until_ms ? cooldown : least;
     return least;
 }
 
@@ -66,31 +66,31 @@ static struct cooldown *least_cooldown(struct standby *s)
  * replica is still needed. */
 static void begin_cooldown(struct standby *s, const struct feed *f)
 {
-    struct cooldown *n = find_cooldown(s, &f->standby_node);
-    unsigned before = n != NULL && s->deferred_ms == 0 ? n->refusals : 0;
+    struct cooldown *cooldown = find_cooldown(s, &f->standby_node);
+    unsigned before = cooldown != NULL && s->deferred_ms == 0 ? cooldown->refusals : 0;
 
-    if (n == NULL)
-        n = least_cooldown(s);
-    n->node = f->standby_node;
-    n->refusals = f->status == FEED_NO_ROOM ? before + 1 : 0;
-    n->until_ms =
-        clock_ticks_ms() + (n->refusals == 0
+    if (cooldown == NULL)
+        cooldown = least_cooldown(s);
+    cooldown->node = f->standby_node;
+    cooldown->refusals = f->status == FEED_NO_ROOM ? before + 1 : 0;
+    cooldown->until_ms =
+        clock_ticks_ms() + (cooldown->refusals == 0
                                 ? FAILED_MS
                                 : NO_ROOM_MS << (before < NO_ROOM_DOUBLINGS ? before : NO_ROOM_DOUBLINGS));
 }
 
-static bool has_no_room(const struct cooldown *n)
+static bool has_no_room(const struct cooldown *cooldown)
 {
-    return n != NULL && n->refusals > 0 && clock_ticks_ms() <= n->until_ms + FAILED_MS;
+    return cooldown != NULL && cooldown->refusals > 0 && clock_ticks_ms() <= cooldown->until_ms + FAILED_MS;
 }
 
 bool replication_lacks_room(const struct standby *s)
 {
-    const struct cooldown *n = s->cooldown;
+    const struct cooldown *cooldown = s->cooldown;
 
-    while (n < s->cooldown + COOLDOWNS && !has_no_room(n))
-        n++;
-    return n < s->cooldown + COOLDOWNS;
+    while (cooldown < s->cooldown + COOLDOWNS && !has_no_room(cooldown))
+        cooldown++;
+    return cooldown < s->cooldown + COOLDOWNS;
 }
 
 /* ---- feeds that end ---- */
@@ -242,13 +242,13 @@ static void bind_standby(struct worker *w, struct feed *f)
 static void tell_first_manifest(struct worker *w, struct feed *f, bool is_second)
 {
     struct standby *s = w->server->standby;
-    struct cooldown *n = find_cooldown(s, &f->standby_node);
+    struct cooldown *cooldown = find_cooldown(s, &f->standby_node);
 
     feed_tell(f, &s->manifest, s->version, is_second);
     feed_set_state(f, FEED_HAS_MANIFEST);
     s->lacks_retained = retention_has_taken_over(w->server);
-    if (n != NULL)
-        n->until_ms = 0;
+    if (cooldown != NULL)
+        cooldown->until_ms = 0;
 }
 
 /* While two standbys have the manifest, each might take over some granules. So both must have exactly the
@@ -398,10 +398,10 @@ static bool is_able(void *arg, uint16_t member)
 {
     const struct candidates *c = arg;
     const struct view_member *m = &c->view->members[member];
-    const struct cooldown *n = find_cooldown(c->server->standby, &(struct holder){m->id, routes_boots(m)});
+    const struct cooldown *cooldown = find_cooldown(c->server->standby, &(struct holder){m->id, routes_boots(m)});
 
     return rule_news_standby_of(c->server, m) == PEER_HAS_STANDBY &&
-           (n == NULL || clock_ticks_ms() >= n->until_ms);
+           (cooldown == NULL || clock_ticks_ms() >= cooldown->until_ms);
 }
 
 static bool is_for(const struct feed *f, const struct view *view, uint16_t member)

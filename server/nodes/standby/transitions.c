@@ -71,11 +71,11 @@ static const unsigned replica_next[] = {
     [REPLICA_VOID] = TO(REPLICA_FREE),
 };
 
-void replica_set_state(struct replica *e, enum replica_state next)
+void replica_set_state(struct replica *replica, enum replica_state next)
 {
-    CHECK(replica_next[e->state] & TO(next));
+    CHECK(replica_next[replica->state] & TO(next));
     /* A replica that is closed in the middle of a message could have half of an atomic request. */
-    CHECK(next != REPLICA_CLOSED || !e->is_applying);
-    CHECK(next == REPLICA_CLOSED || e->uses == 0);
-    e->state = next;
+    CHECK(next != REPLICA_CLOSED || !replica->is_applying);
+    CHECK(next == REPLICA_CLOSED || replica->uses == 0);
+    replica->state = next;
 }

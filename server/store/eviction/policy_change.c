@@ -39,38 +39,38 @@ static void unmark(struct shard *s, slot_id id)
     s->policy_change.handed[id / 64] &= ~(UINT64_C(1) << (id % 64));
 }
 
-bool policy_change_prepare(struct shard *s, struct policy_change *h, bool log_order)
+bool policy_change_prepare(struct shard *s, struct policy_change *change, bool log_order)
 {
-    *h = (struct policy_change){.left = s->index.items};
-    if (h->left == 0)
+    *change = (struct policy_change){.left = s->index.items};
+    if (change->left == 0)
         return true;
-    if (log_order && (h->places = malloc(s->log.in_use * sizeof(h->places[0]))) == NULL)
+    if (log_order && (change->places = malloc(s->log.in_use * sizeof(change->places[0]))) == NULL)
         return false;
-    h->handed = pages_reserve(HANDED_BYTES);
-    if (h->handed == NULL)
-        policy_change_abandon(h);
-    return h->handed != NULL;
+    change->handed = pages_reserve(HANDED_BYTES);
+    if (change->handed == NULL)
+        policy_change_abandon(change);
+    return change->handed != NULL;
 }
 
-void policy_change_abandon(struct policy_change *h)
+void policy_change_abandon(struct policy_change *change)
 {
-    if (h->from != NULL)
-        evict_free(h->from_type, &h->from);
-    pages_release(h->handed, HANDED_BYTES);
-    free(h->places);
-    *h = (struct policy_change){0};
+    if (change->from != NULL)
+        evict_free(change->from_type, &change->from);
+    pages_release(change->handed, HANDED_BYTES);
+    free(change->places);
+    *change = (struct policy_change){0};
 }
 
 void policy_change_begin(struct shard *s, const struct policy_change *prepared)
 {
-    struct policy_change *h = &s->policy_change;
+    struct policy_change *change = &s->policy_change;
 
-    *h = *prepared;
-    if (h->places == NULL)
+    *change = *prepared;
+    if (change->places == NULL)
         return;
     for (unsigned queue = 0; queue < LOG_QUEUES; queue++)
         for (uint32_t n = s->log.queues[queue].oldest; n != 0; n = s->log.segments[n].newer)
-            h->places[h->places_len++] = (struct policy_change_place){n, s->log.segments[n].generation};
+            change->places[change->places_len++] = (struct policy_change_place){n, s->log.segments[n].generation};
 }
 
 void policy_change_admitted(struct shard *s, slot_id id)
@@ -93,14 +93,14 @@ void policy_change_moved(struct shard *s, slot_id from, slot_id to)
 /* Removes the item from the old policy. */
 static void take_from_old(struct shard *s, const struct found *f, uint64_t weight)
 {
-    struct policy_change *h = &s->policy_change;
+    struct policy_change *change = &s->policy_change;
     unsigned queue = shard_queue_of(s, f->ref);
 
-    CHECK(h->left > 0);
-    h->left--;
-    if (h->from == NULL || shard_is_kept(s, f->ref))
+    CHECK(change->left > 0);
+    change->left--;
+    if (change->from == NULL || shard_is_kept(s, f->ref))
         return;
-    h->from_type->gone(h->from, f->place.id, f->hash, (uint32_t)weight, queue, EVICT_REMOVED);
+    change->from_type->gone(change->from, f->place.id, f->hash, (uint32_t)weight, queue, EVICT_REMOVED);
     s->host.nodes[f->place.id] = 0;
 }
 
@@ -122,10 +122,10 @@ void policy_change_drop(struct shard *s, const struct found *f)
 
 void policy_change_touch(struct shard *s, slot_id id)
 {
-    const struct policy_change *h = &s->policy_change;
+    const struct policy_change *change = &s->policy_change;
 
-    if (h->from != NULL && h->from_type->touched != NULL)
-        h->from_type->touched(h->from, id);
+    if (change->from != NULL && change->from_type->touched != NULL)
+        change->from_type->touched(change->from, id);
 }
 
 void policy_change_claim(struct shard *s, slot_id id)
@@ -141,13 +141,13 @@ void policy_change_claim(struct shard *s, slot_id id)
 /* Hands over the next `items` items in the order of the old policy. */
 static void step_by_policy(struct shard *s, uint32_t items)
 {
-    struct policy_change *h = &s->policy_change;
+    struct policy_change *change = &s->policy_change;
 
-    for (; items > 0 && h->left > 0; items--) {
-        evict_id id = h->from_type->victim(h->from);
+    for (; items > 0 && change->left > 0; items--) {
+        evict_id id = change->from_type->victim(change->from);
         if (id == EVICT_NOBODY) {
-            CHECK(h->left <= s->keep.items);
-            h->left = 0;
+            CHECK(change->left <= s->keep.items);
+            change->left = 0;
             return;
         }
         CHECK(policy_change_waits(s, id));
@@ -168,20 +168,20 @@ static bool is_over(const struct shard *s, const struct policy_change_place *pla
 /* Gives some more items to the new policy, in the order in which they are in the log. */
 static void step_by_log(struct shard *s, uint32_t items)
 {
-    struct policy_change *h = &s->policy_change;
+    struct policy_change *change = &s->policy_change;
 
-    while (items > 0 && h->left > 0) {
-        CHECK(h->place < h->places_len);
-        const struct policy_change_place *place = &h->places[h->place];
-        if (is_over(s, place, h->at)) {
-            h->place++;
-            h->at = 0;
+    while (items > 0 && change->left > 0) {
+        CHECK(change->place < change->places_len);
+        const struct policy_change_place *place = &change->places[change->place];
+        if (is_over(s, place, change->at)) {
+            change->place++;
+            change->at = 0;
             continue;
         }
-        item_ref ref = segment_ref(&s->log, place->segment, h->at);
+        item_ref ref = segment_ref(&s->log, place->segment, change->at);
         struct item_shape shape;
         item_read(segment_item(&s->log, ref), &shape);
-        h->at += shape.size;
+        change->at += shape.size;
         items--;
         if (word0_flags(shape.word0) & ITEM_DEAD)
             continue;
@@ -195,16 +195,16 @@ static void step_by_log(struct shard *s, uint32_t items)
 
 bool policy_change_step(struct shard *s, uint32_t items)
 {
-    struct policy_change *h = &s->policy_change;
+    struct policy_change *change = &s->policy_change;
 
-    if (h->handed == NULL)
+    if (change->handed == NULL)
         return false;
-    if (h->from != NULL)
+    if (change->from != NULL)
         step_by_policy(s, items);
     else
         step_by_log(s, items);
-    if (h->left == 0)
-        policy_change_abandon(h);
+    if (change->left == 0)
+        policy_change_abandon(change);
     return true;
 }
 
@@ -219,14 +219,14 @@ evict_id policy_change_victim(struct shard *s)
 
 uint64_t policy_change_bytes(const struct shard *s)
 {
-    const struct policy_change *h = &s->policy_change;
+    const struct policy_change *change = &s->policy_change;
     uint64_t bytes = 0;
 
-    if (h->handed == NULL)
+    if (change->handed == NULL)
         return 0;
     bytes = index_bytes(&s->index) / sizeof(struct bucket) * BUCKET_SLOTS / 8;
-    bytes += h->places != NULL ? h->places_len * sizeof(h->places[0]) : 0;
-    return bytes + (h->from != NULL ? evict_bytes(h->from_type, h->from) : 0);
+    bytes += change->places != NULL ? change->places_len * sizeof(change->places[0]) : 0;
+    return bytes + (change->from != NULL ? evict_bytes(change->from_type, change->from) : 0);
 }
 
 struct count {

@@ -9,9 +9,9 @@
 
 /* Allocates all memory for a change of the policy. `log_order` says that the old policy does not know the
  * order of all items. Returns false if there is not enough memory. Then there is nothing to free. */
-bool policy_change_prepare(struct shard *s, struct policy_change *h, bool log_order);
+bool policy_change_prepare(struct shard *s, struct policy_change *change, bool log_order);
 /* Frees this memory and the old policy. */
-void policy_change_abandon(struct policy_change *h);
+void policy_change_abandon(struct policy_change *change);
 /* Starts the change. s->type and s->policy must be the new ones, which do not know any item yet. */
 void policy_change_begin(struct shard *s, const struct policy_change *prepared);
 /* Hands over about `items` items. Returns true if a change was running. */

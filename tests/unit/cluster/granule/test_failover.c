@@ -383,13 +383,13 @@ static void a_transfer_may_be_lower_than_an_earlier_data_epoch_of_the_recipient(
         cut_feed(f, transfer.donor, true); /* so the transfers from other nodes arrive first */
         fleet_run(f, 800 * FLEET_MS);
         for (unsigned g = 0; g < GRANULES_MIN; g++) {
-            struct serving_lease *t = &f->nodes[transfer.recipient].cluster->granules[g].lease;
+            struct serving_lease *lease = &f->nodes[transfer.recipient].cluster->granules[g].lease;
 
             if (!node_id_equals(&f->nodes[transfer.donor].cluster->granules[g].recipient.id,
                                 &f->nodes[transfer.recipient].cluster->self))
                 continue;
             given++;
-            t->had = t->highest = (struct data_epoch){100, 1, 0};
+            lease->had = lease->highest = (struct data_epoch){100, 1, 0};
             for (unsigned voter = 0; voter < 3; voter++)
                 f->nodes[voter].cluster->leases->entries[g].vouches = vouches;
         }

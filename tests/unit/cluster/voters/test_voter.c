@@ -314,13 +314,13 @@ static void a_release_ends_what_it_names(void **state)
 /* ---- serving leases ---- */
 
 /* Asks the voter, and handles its answer at once. Returns true if a serving lease has just begun. */
-static bool hears(const struct serving_lease_terms *terms, struct serving_lease *t, unsigned voter)
+static bool hears(const struct serving_lease_terms *terms, struct serving_lease *lease, unsigned voter)
 {
-    struct grant_request q = serving_lease_question(terms, t, 0, voter, now);
+    struct grant_request q = serving_lease_question(terms, lease, 0, voter, now);
     struct grant_reply a = voter_ask(&voters[voter], terms->self, &q, now);
-    bool began = serving_lease_answered(terms, t, voter, now, &a, now);
+    bool began = serving_lease_answered(terms, lease, voter, now, &a, now);
 
-    serving_lease_check(terms, t);
+    serving_lease_check(terms, lease);
     return began;
 }
 

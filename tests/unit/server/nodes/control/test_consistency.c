@@ -22,16 +22,16 @@ static struct cluster_voters alone_of_three(void)
     return s;
 }
 
-static void expect_advice(const struct cluster_voters *s, const char *middle)
+static void expect_advice(const struct cluster_voters *voters, const char *middle)
 {
     static const char end[] = ". If they have stopped for good, type 'corral voters --lost'";
     static const char begin[] = "1 of 3 voters answers, and this node serves nothing: ";
     char text[CONSISTENCY_ADVICE_MAX];
 
-    consistency_advice(s, text);
+    consistency_advice(voters, text);
     assert_memory_equal(text, begin, sizeof begin - 1);
     assert_memory_equal(text + sizeof begin - 1, middle, strlen(middle));
-    assert_string_equal(text + sizeof begin - 1 + strlen(middle), s->doubled ? "" : end);
+    assert_string_equal(text + sizeof begin - 1 + strlen(middle), voters->doubled ? "" : end);
 }
 
 static const char network[] =
