@@ -89,21 +89,21 @@ void cluster_publish_soon(struct cluster *c)
 
 /* ---- members -------------------------------------------------------------- */
 
-struct holder cluster_self(const struct cluster *c)
+struct node_process cluster_self(const struct cluster *c)
 {
     const struct record *self = membership_find(c->members, &c->self, NULL);
 
-    return (struct holder){c->self, self->incarnation >> 16};
+    return (struct node_process){c->self, self->incarnation >> 16};
 }
 
-bool cluster_is_self(const struct cluster *c, const struct holder *holder)
+bool cluster_is_self(const struct cluster *c, const struct node_process *holder)
 {
-    struct holder self = cluster_self(c);
+    struct node_process self = cluster_self(c);
 
-    return holder_equals(holder, &self);
+    return process_equals(holder, &self);
 }
 
-enum holder_life cluster_life(const struct cluster *c, const struct holder *holder)
+enum holder_life cluster_life(const struct cluster *c, const struct node_process *holder)
 {
     const struct record *r = membership_find(c->members, &holder->id, NULL);
     uint64_t boots = r != NULL ? r->incarnation >> 16 : 0;
@@ -296,10 +296,10 @@ static void publish(struct cluster *c)
     c->dirty = false;
     claims_sources(c, view);
     same_sources = memcmp(c->source, c->next_source, size) == 0;
-    /* If this node has begun or ceased to need leases, only `items` may differ. The manifest depends on
+    /* If this node has begun or ceased to need leases, only `items_id` may differ. The manifest depends on
      * it. */
     if (!update_losses(c) && view == c->state.view && same_sources &&
-        (c->state.items != NULL) == cluster_is_bound(c)) {
+        (c->state.items_id != NULL) == cluster_is_bound(c)) {
         view_unpin(&view);
         claims_seen(c);
         return;
@@ -308,7 +308,7 @@ static void publish(struct cluster *c)
         cause = same_sources ? CLUSTER_TOLD : CLUSTER_PULLED;
     memcpy(c->source, c->next_source, size);
     take_view(c, view);
-    c->state.items = leases_items(c);
+    c->state.items_id = leases_items_id(c);
     c->published_us = cluster_now(c);
     c->counters.publications++;
     c->hooks.publish(c->hooks.owner, &c->state, cause, dirty && c->about_known ? &c->about : NULL);
@@ -695,7 +695,7 @@ bool cluster_gone(const struct cluster *c)
 void cluster_check(const struct cluster *c)
 {
     const struct view *view = c->state.view;
-    struct holder self = cluster_self(c);
+    struct node_process self = cluster_self(c);
 
     membership_check(c->members);
     holders_check(c->table);
@@ -707,11 +707,11 @@ void cluster_check(const struct cluster *c)
     CHECK(membership_find(c->members, &c->self, NULL)->weight == 0 || c->learned);
     for (unsigned g = 0; g < c->options.rules.granules; g++) {
         const struct held *held = holders_at(c->table, g);
-        CHECK(c->granules[g].pull == PULL_NONE || holder_equals(&held->holder, &self));
-        CHECK(c->granules[g].give == GIVE_NONE || holder_equals(&held->holder, &c->granules[g].recipient));
+        CHECK(c->granules[g].pull == PULL_NONE || process_equals(&held->holder, &self));
+        CHECK(c->granules[g].give == GIVE_NONE || process_equals(&held->holder, &c->granules[g].recipient));
         /* The published view may be outdated, but only while `dirty` is set. */
         CHECK(c->dirty || c->state.self == NOBODY ||
-              (holder_equals(&held->holder, &self) && leases_allow(c, g)) ==
+              (process_equals(&held->holder, &self) && leases_allow(c, g)) ==
                   (view->holder[g] == c->state.self));
     }
 }

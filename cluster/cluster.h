@@ -46,7 +46,7 @@ struct cluster_state {
     /* For each granule: a number that changes when the items that this node has kept become invalid. If this
      * node gets a granule back and the number is still the same, no other node has served the granule in the
      * meantime, and the kept items are valid. NULL: kept items are never valid. */
-    const uint32_t *items;
+    const uint32_t *items_id;
     uint16_t losses[GRANULES_MAX]; /* the loss count of each granule; see holders.h */
 };
 
@@ -126,10 +126,10 @@ struct cluster_hooks {
      * returns false if this node has no manifest of the dead process that lists the granule. Otherwise it
      * closes the replica. takes_over() reports how this node uses that replica from now on; the replica may
      * not exist. fence_count() returns the highest fence count that this donor has sent with items. */
-    bool (*manifest_entry)(void *owner, const struct holder *dead, unsigned granule,
+    bool (*manifest_entry)(void *owner, const struct node_process *dead, unsigned granule,
                            struct manifest_entry *out);
-    void (*takes_over)(void *owner, unsigned granule, const struct holder *dead, enum promotion);
-    uint32_t (*fence_count)(void *owner, const struct holder *donor);
+    void (*takes_over)(void *owner, unsigned granule, const struct node_process *dead, enum promotion);
+    uint32_t (*fence_count)(void *owner, const struct node_process *donor);
 };
 
 /* What a node has found of its vote file (voters/leases_sync.c). */
@@ -360,9 +360,9 @@ bool cluster_will_save(const struct cluster *);
  * The caller frees the result. Returns NULL if the items must not be saved, because other nodes live and take
  * their granules, or if memory is short. */
 struct cluster_kept *cluster_keep(struct cluster *);
-/* Call it before cluster_start(). Takes over `kept`. For each granule with valid items, `items` gets the
+/* Call it before cluster_start(). Takes over `kept`. For each granule with valid items, `items_id` gets the
  * number by which struct cluster_state identifies them, otherwise 0. */
-void cluster_recall(struct cluster *, struct cluster_kept *kept, uint32_t *items);
+void cluster_recall(struct cluster *, struct cluster_kept *kept, uint32_t *items_id);
 
 /* Reports that all items of this granule have arrived from the previous holder, or that this holder has
  * ended. */

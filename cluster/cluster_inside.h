@@ -69,7 +69,7 @@ struct cluster {
     unsigned wanting; /* number of granules that this node owns, but does not hold */
     int64_t claim_us, claimed_us, given_us;
     /* A claim for granule 0 that had to wait is tried again at retry_us, until it is repeated. */
-    struct holder claimer;
+    struct node_process claimer;
     int64_t retry_us, retry_until_us;
     struct leases *leases; /* leases.c; NULL: there are no voters */
 };
@@ -119,11 +119,11 @@ void cluster_publish_soon(struct cluster *);
  * sent then. */
 bool cluster_settled(struct cluster *);
 /* Returns this process as a holder. */
-struct holder cluster_self(const struct cluster *);
-bool cluster_is_self(const struct cluster *, const struct holder *);
+struct node_process cluster_self(const struct cluster *);
+bool cluster_is_self(const struct cluster *, const struct node_process *);
 
 enum holder_life { HOLDER_LIVES, HOLDER_DEAD, HOLDER_UNKNOWN };
-enum holder_life cluster_life(const struct cluster *, const struct holder *);
+enum holder_life cluster_life(const struct cluster *, const struct node_process *);
 /* Returns true if each granule has the same owner in both views. */
 bool cluster_owners_alike(const struct view *, const struct view *);
 /* Returns true if the set of living members has been the same for a while. */
@@ -157,7 +157,7 @@ bool claims_take(struct cluster *, const struct view *);
  * `source` is NULL unless this node has claimed the granule through a failover. */
 bool claims_wants(const struct cluster *, unsigned granule, bool calm);
 bool claims_are_calm(const struct cluster *, int64_t now_us);
-void claims_won(struct cluster *, unsigned granule, const struct holder *source);
+void claims_won(struct cluster *, unsigned granule, const struct node_process *source);
 /* Raises the versions of all entries of this node. This is necessary if a node returns that was dead for
  * this side of a partition, the larger one, because it may have taken the same granules. */
 void claims_insist(struct cluster *);
@@ -177,7 +177,7 @@ int64_t claims_next_us(const struct cluster *);
 
 /* ---- leases_loss.c: granules that go on without their items ---- */
 /* This node will not get the items that this process has of the granule. */
-void loss_give_up_on(struct cluster *, unsigned granule, const struct holder *process);
+void loss_give_up_on(struct cluster *, unsigned granule, const struct node_process *process);
 /* Raises the loss count in this node's entry, if its present items began with a loss. */
 void loss_announce(struct cluster *, unsigned granule);
 
@@ -232,10 +232,10 @@ bool leases_may_take_over(const struct cluster *, unsigned granule);
 bool leases_saved(const struct cluster *, unsigned granule);
 /* Called when this node leaves: decides whether its items will be saved. */
 void leases_leave(struct cluster *);
-/* Returns the value of `items` in struct cluster_state. */
-const uint32_t *leases_items(struct cluster *);
+/* Returns the value of `items_id` in struct cluster_state. */
+const uint32_t *leases_items_id(struct cluster *);
 /* Hands the granule over to another process. */
-void leases_yield(struct cluster *, unsigned granule, const struct holder *to);
+void leases_yield(struct cluster *, unsigned granule, const struct node_process *to);
 /* Another process has handed the granule over. If this node was asking the voters for it without these items,
  * it stops asking. */
 void leases_given(struct cluster *, unsigned granule);

@@ -27,7 +27,7 @@ static bool is_free(const struct cluster *c, const struct held *held, bool calm)
 }
 
 /* Makes this node the holder of a granule whose previous holder is gone. */
-static void take(struct cluster *c, unsigned g, const struct holder *source)
+static void take(struct cluster *c, unsigned g, const struct node_process *source)
 {
     struct held was = *holders_at(c->table, g);
     struct held mine = {
@@ -63,7 +63,7 @@ bool claims_take(struct cluster *c, const struct view *view)
         if (view->owner[g] != self || cluster_is_self(c, &held->holder) || !is_free(c, held, calm))
             continue;
         loss_give_up_on(c, g, &held->holder);
-        take(c, g, &no_holder);
+        take(c, g, &no_process);
         taken = true;
     }
     return taken;
@@ -86,10 +86,10 @@ bool claims_wants(const struct cluster *c, unsigned g, bool calm)
            leases_may_take_over(c, g) || leases_saved(c, g);
 }
 
-void claims_won(struct cluster *c, unsigned g, const struct holder *source)
+void claims_won(struct cluster *c, unsigned g, const struct node_process *source)
 {
     if (source != NULL || !cluster_is_self(c, &holders_at(c->table, g)->holder))
-        take(c, g, source != NULL ? source : &no_holder);
+        take(c, g, source != NULL ? source : &no_process);
 }
 
 /* Raises the version by two terms, because the other node may have begun a new term before it noticed that
@@ -133,7 +133,7 @@ void claims_told(struct cluster *c, unsigned g, const struct held *was)
     c->granules[g].is_claimed = false;
     if (c->granules[g].give != GIVE_NONE && cluster_is_self(c, &is->source))
         c->granules[g].recipient = is->holder; /* the node that replaces a dead recipient goes on pulling */
-    else if (!holder_equals(&c->granules[g].recipient, &is->holder))
+    else if (!process_equals(&c->granules[g].recipient, &is->holder))
         give_end(c, g);
     if (cluster_is_self(c, &is->holder)) {
         c->counters.gains++;
@@ -166,7 +166,7 @@ static bool awaits_answer(const struct cluster *c)
     if (cluster_now(c) - c->drained_us >= ANSWER_US)
         return false;
     for (unsigned g = 0; g < granules_of(c); g++) {
-        const struct holder *holder = &holders_at(c->table, g)->holder;
+        const struct node_process *holder = &holders_at(c->table, g)->holder;
 
         if (c->granules[g].is_claimed && !cluster_is_self(c, holder) &&
             cluster_life(c, holder) == HOLDER_LIVES)
@@ -201,7 +201,7 @@ static bool lets_go(struct cluster *c, const bool *wanted, uint16_t to, bool *gr
     return false;
 }
 
-static bool is_owner(const struct cluster *c, unsigned g, const struct holder *who)
+static bool is_owner(const struct cluster *c, unsigned g, const struct node_process *who)
 {
     uint16_t owner = c->state.view->owner[g];
 
@@ -211,7 +211,7 @@ static bool is_owner(const struct cluster *c, unsigned g, const struct holder *w
 /* Gives a granule to its owner. `goes` is true if both nodes agree about the owner, and if this node has no
  * items left to pull for the granule. So each granule has only one source. If this node is not the holder,
  * it still sends the entry that it knows. */
-static void claimed(struct cluster *c, unsigned g, const struct holder *by, bool goes)
+static void claimed(struct cluster *c, unsigned g, const struct node_process *by, bool goes)
 {
     struct held held = *holders_at(c->table, g);
 
@@ -240,7 +240,7 @@ static void claimed(struct cluster *c, unsigned g, const struct holder *by, bool
 /* With standbys, granule 0 can be transferred only when its guests have gone home, and requests for them wait
  * until the transfer (REPLICATION.md). That takes much less time than the claimer waits before it asks
  * again. */
-static void answer_claim(struct cluster *c, const struct holder *by, const bool *wanted)
+static void answer_claim(struct cluster *c, const struct node_process *by, const bool *wanted)
 {
     uint16_t member = view_find(c->state.view, &by->id);
     bool going[GRANULES_MAX] = {false}, answers;
@@ -293,7 +293,7 @@ static void answer_given(struct cluster *c, const struct message_sender *from, c
 
 void claims_message(struct cluster *c, const struct message_sender *from, const struct holder_message *m)
 {
-    struct holder sender = {from->id, m->boots};
+    struct node_process sender = {from->id, m->boots};
     bool meant = m->boots == cluster_self(c).boots;
     bool wanted[GRANULES_MAX] = {false};
 
@@ -382,7 +382,7 @@ bool cluster_is_moving(struct cluster *c)
 /* ---- sending -------------------------------------------------------------- */
 
 /* Returns the node that gets the granule in a list of the type HOLDER_GIVEN or HOLDER_PULLED. */
-static const struct holder *addressee(const struct granule *granule, enum holder_message_type type)
+static const struct node_process *addressee(const struct granule *granule, enum holder_message_type type)
 {
     return type == HOLDER_GIVEN ? &granule->recipient : &granule->done;
 }
@@ -392,7 +392,7 @@ static void send_lists(struct cluster *c, enum holder_message_type type)
     bool sent[GRANULES_MAX] = {false};
 
     for (unsigned g = 0; g < granules_of(c); g++) {
-        const struct holder *to = addressee(&c->granules[g], type);
+        const struct node_process *to = addressee(&c->granules[g], type);
         uint8_t room[DATAGRAM_MAX];
         struct holder_writer w;
 
@@ -400,7 +400,7 @@ static void send_lists(struct cluster *c, enum holder_message_type type)
             continue;
         holder_write_list(&w, room, sizeof room, type, granules_of(c), to->boots);
         for (unsigned i = g; i < granules_of(c); i++)
-            if (holder_equals(addressee(&c->granules[i], type), to) && !sent[i] &&
+            if (process_equals(addressee(&c->granules[i], type), to) && !sent[i] &&
                 !(sent[i] = holder_write_granule(&w, i)))
                 break;
         cluster_send(c, &to->id, holder_write_end(&w, 0));
@@ -412,7 +412,7 @@ static void send_lists(struct cluster *c, enum holder_message_type type)
 static void send_tellings(struct cluster *c)
 {
     for (unsigned g = 0; g < granules_of(c); g++) {
-        struct holder whom = c->granules[g].tell;
+        struct node_process whom = c->granules[g].tell;
         uint8_t room[DATAGRAM_MAX];
         struct holder_writer w;
 
@@ -421,11 +421,11 @@ static void send_tellings(struct cluster *c)
         holder_write_entries(&w, room, sizeof room, granules_of(c), 0);
         for (unsigned i = g; i < granules_of(c); i++) {
             const struct held *held = holders_at(c->table, i);
-            if (!holder_equals(&c->granules[i].tell, &whom))
+            if (!process_equals(&c->granules[i].tell, &whom))
                 continue;
             if (held->version > 0 && !holder_write_entry(&w, i, held))
                 break;
-            c->granules[i].tell = no_holder;
+            c->granules[i].tell = no_process;
         }
         c->counters.entries_told += w.count;
         if (w.count > 0)
@@ -543,7 +543,7 @@ void claims_decide(struct cluster *c, int64_t now)
     }
     if (now >= c->retry_us) {
         static const bool first[GRANULES_MAX] = {true};
-        struct holder claimer = c->claimer;
+        struct node_process claimer = c->claimer;
 
         c->retry_us = NEVER_US;
         if (now < c->retry_until_us)
@@ -564,7 +564,7 @@ void claims_tell(struct cluster *c)
     send_tellings(c);
     send_lists(c, HOLDER_PULLED);
     for (unsigned g = 0; g < granules_of(c); g++)
-        c->granules[g].done = no_holder;
+        c->granules[g].done = no_process;
 }
 
 int64_t claims_next_us(const struct cluster *c)

@@ -43,12 +43,12 @@ static bool waits(struct cluster *c, unsigned g, enum wait_reason reason, int64_
     return granule_waits(&c->granules[g], reason, until_us, cluster_now(c));
 }
 
-static bool is_dead(const struct cluster *c, const struct holder *process)
+static bool is_dead(const struct cluster *c, const struct node_process *process)
 {
     return process->boots > 0 && cluster_life(c, process) == HOLDER_DEAD;
 }
 
-static void set_promotion(struct cluster *c, unsigned g, const struct holder *dead, enum promotion promotion)
+static void set_promotion(struct cluster *c, unsigned g, const struct node_process *dead, enum promotion promotion)
 {
     struct failover *failover = &c->granules[g].failover;
 
@@ -65,13 +65,13 @@ static void set_promotion(struct cluster *c, unsigned g, const struct holder *de
 
 /* If the whole cluster stops, a holder that has left has saved its items, also those without a copy. They
  * would become invalid if this node served the granule. */
-static bool has_saved(const struct cluster *c, const struct holder *holder)
+static bool has_saved(const struct cluster *c, const struct node_process *holder)
 {
     return c->draining && membership_find(c->members, &holder->id, NULL)->state == MEMBER_LEFT &&
            !adverts_others_stay(c);
 }
 
-static bool has_manifest_entry(const struct cluster *c, unsigned g, const struct holder *process,
+static bool has_manifest_entry(const struct cluster *c, unsigned g, const struct node_process *process,
                                struct manifest_entry *entry)
 {
     return is_dead(c, process) && !has_saved(c, process) &&
@@ -175,7 +175,7 @@ bool failover_decide(struct cluster *c, unsigned g)
         waits(c, g, WAIT_STANDBY, after(c, since_us, OTHERS_WAIT)))
         return true;
     claim = failover->offer; /* a donor repeats it for as long as it has the items */
-    if (!holder_equals(&claim.dead, &held->holder) || have_passed(c, claim.since_us, DONOR_WAITS) ||
+    if (!process_equals(&claim.dead, &held->holder) || have_passed(c, claim.since_us, DONOR_WAITS) ||
         data_epoch_compare(&claim.manifest_entry.data_epoch, &failover->refused_offer) == 0)
         return awaits_holder(c, g);
     begin(c, g, &claim);
@@ -238,9 +238,9 @@ void failover_review(struct cluster *c, unsigned g, enum serving_lease_advice ad
 void failover_won(struct cluster *c, unsigned g)
 {
     struct failover *failover = &c->granules[g].failover;
-    struct holder source = failover->claim.manifest_entry.source;
+    struct node_process source = failover->claim.manifest_entry.source;
     bool was_donor =
-        cluster_is_self(c, &source) && holder_equals(&c->granules[g].recipient, &failover->claim.dead);
+        cluster_is_self(c, &source) && process_equals(&c->granules[g].recipient, &failover->claim.dead);
 
     CHECK(data_epoch_compare(&c->granules[g].lease.copied, &failover->claim.manifest_entry.data_epoch) == 0);
     serving_lease_enter(&c->granules[g].lease, LEASE_SERVING);
@@ -250,7 +250,7 @@ void failover_won(struct cluster *c, unsigned g)
         c->granules[g].lease.items_id = c->granules[g].yielded.items_id;
     loss_give_up_on(c, g, &source);
     if (cluster_is_self(c, &source) || cluster_life(c, &source) != HOLDER_LIVES)
-        source = no_holder;
+        source = no_process;
     claims_won(c, g, &source);
     if (failover->claim.has_replica) {
         c->leases->succeeded = failover->claim.dead;
@@ -279,7 +279,7 @@ void cluster_brought(struct cluster *c, uint16_t granule)
 {
     if (!failover_is_promoting(c, granule))
         return;
-    set_promotion(c, granule, &no_holder, PROMOTION_NONE);
+    set_promotion(c, granule, &no_process, PROMOTION_NONE);
     cluster_publish_soon(c);
 }
 
@@ -334,7 +334,7 @@ static void follow_promotion(struct cluster *c, unsigned g)
     if (granule->failover.promotion == PROMOTION_OFFERED
             ? granule->give == GIVE_NONE
             : failover_is_promoting(c, g) && granule->failover.items_id != granule->lease.items_id)
-        set_promotion(c, g, &no_holder, PROMOTION_NONE);
+        set_promotion(c, g, &no_process, PROMOTION_NONE);
 }
 
 void failover_follow(struct cluster *c, unsigned g)
@@ -368,14 +368,14 @@ static bool accepts_replica(struct cluster *c, const struct grant_item *item)
     return true;
 }
 
-static void hear(struct cluster *c, const struct holder *from, const struct grant_item *item)
+static void hear(struct cluster *c, const struct node_process *from, const struct grant_item *item)
 {
     unsigned g = item->granule;
     struct failover *failover = &c->granules[g].failover;
-    struct holder dead = c->granules[g].source;
+    struct node_process dead = c->granules[g].source;
 
     if (item->flags == GRANT_UNUSED) {
-        if (holder_equals(from, &failover->stale_donor))
+        if (process_equals(from, &failover->stale_donor))
             return;
         failover->offer = (struct claim){.since_us = cluster_now(c),
                                          .dead = holders_at(c->table, g)->holder,
@@ -394,7 +394,7 @@ static void hear(struct cluster *c, const struct holder *from, const struct gran
 void failover_message(struct cluster *c, const struct message_sender *from, const struct grant_message *m)
 {
     const struct record *r = membership_find(c->members, &from->id, NULL);
-    struct holder sender = {from->id, m->list};
+    struct node_process sender = {from->id, m->list};
 
     if (!standbys_exist(c) || r == NULL || cluster_life(c, &sender) != HOLDER_LIVES)
         return;
@@ -433,7 +433,7 @@ static bool offers_replica(struct cluster *c, unsigned g, struct grant_item *ite
     struct manifest_entry entry;
 
     if (cluster_life(c, &held->holder) != HOLDER_LIVES || !has_manifest_entry(c, g, &held->source, &entry) ||
-        !holder_equals(&entry.recipient, &held->holder) ||
+        !process_equals(&entry.recipient, &held->holder) ||
         (cluster_is_self(c, &held->holder) ? c->granules[g].pull != PULL_AWAITS_OFFER
                                            : !stands_in(c, g, &entry)))
         return false;
@@ -494,7 +494,7 @@ bool failover_round(struct cluster *c)
 {
     const struct node_id *to[GRANULES_MAX];
     struct grant_item *items = c->leases->offers;
-    struct holder self = cluster_self(c);
+    struct node_process self = cluster_self(c);
     bool is_urgent = false;
 
     if (!standbys_exist(c))
@@ -509,8 +509,8 @@ bool failover_round(struct cluster *c)
         if (!granule_is_active(c, g) && !is_dead(c, &holders_at(c->table, g)->source))
             continue;
         /* If it is the holder again, it has new items. */
-        if (holder_equals(&failover->stale_donor, &holders_at(c->table, g)->holder))
-            failover->stale_donor = no_holder;
+        if (process_equals(&failover->stale_donor, &holders_at(c->table, g)->holder))
+            failover->stale_donor = no_process;
         c->leases->awaited += note_absence(c, g);
         follow_promotion(c, g);
         to[g] = offer_for(c, g, &items[g]);

@@ -39,10 +39,10 @@ void give_enter(struct granule *granule, enum give_state next)
 void pull_end(struct granule *granule)
 {
     pull_enter(granule, PULL_NONE);
-    granule->source = no_holder;
+    granule->source = no_process;
 }
 
-void pull_begin(struct cluster *c, unsigned g, const struct holder *donor)
+void pull_begin(struct cluster *c, unsigned g, const struct node_process *donor)
 {
     granule_activate(c, g);
     pull_enter(&c->granules[g], PULL_FROM_DONOR);
@@ -53,10 +53,10 @@ void give_end(struct cluster *c, unsigned g)
 {
     c->gives -= c->granules[g].give != GIVE_NONE;
     give_enter(&c->granules[g], GIVE_NONE);
-    c->granules[g].recipient = no_holder;
+    c->granules[g].recipient = no_process;
 }
 
-void give_begin(struct cluster *c, unsigned g, enum give_state state, const struct holder *recipient)
+void give_begin(struct cluster *c, unsigned g, enum give_state state, const struct node_process *recipient)
 {
     granule_activate(c, g);
     give_end(c, g);

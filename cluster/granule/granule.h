@@ -7,7 +7,7 @@
 
 /* A granule that this node has transferred, with the first process that asked for its data epoch. */
 struct yielded {
-    struct holder to;
+    struct node_process to;
     uint64_t process;
     struct data_epoch data_epoch;
     uint32_t items_id; /* of the serving lease that has ended */
@@ -24,7 +24,7 @@ struct granule_loss {
 /* The basis on which this node claims the granule of a dead node. */
 struct claim {
     int64_t since_us;
-    struct holder dead;
+    struct node_process dead;
     struct manifest_entry manifest_entry;
     bool has_replica; /* false: the donor that had transferred the granule to it still has all items */
     bool is_transfer; /* no node has died; see failover_receive() */
@@ -41,7 +41,7 @@ struct failover {
     struct data_epoch withdrawn; /* of the last claim that this node has given up */
     int64_t withdraws_us;        /* until when it repeats that withdrawal */
     struct claim offer;          /* from the donor that had transferred the granule to the dead node */
-    struct holder stale_donor;   /* was absent during a flush, so its offer is refused */
+    struct node_process stale_donor;   /* was absent during a flush, so its offer is refused */
     /* The data epochs of the last replica and of the last offer that the voters have refused. A node that was
      * wrongly declared dead may leave a better replica later. */
     struct data_epoch refused, refused_offer;
@@ -49,7 +49,7 @@ struct failover {
     struct data_epoch offered;
     uint32_t offered_fence_count;
     enum promotion promotion;
-    struct holder predecessor; /* the dead node whose replica `promotion` refers to */
+    struct node_process predecessor; /* the dead node whose replica `promotion` refers to */
     uint32_t items_id;         /* of the serving lease to which the promotion belongs */
     /* These are independent of the states, and can run at the same time. 0: not so. */
     int64_t replica_found_us; /* since when this node could claim the granule with a replica */
@@ -57,7 +57,7 @@ struct failover {
     int64_t outbid_us;        /* since when some voter has a later data epoch than the one that is served */
 };
 
-static const struct holder no_holder;
+static const struct node_process no_process;
 
 /* The states come first, so that a scan of all granules reads little memory. */
 struct granule {
@@ -71,12 +71,12 @@ struct granule {
     struct serving_lease lease;
     int64_t backoff_us;         /* after a split vote, this node does not ask until then */
     struct data_epoch released; /* the voters have yet to learn of this release */
-    struct holder source;       /* still has items that this node has to pull */
+    struct node_process source;       /* still has items that this node has to pull */
     int64_t donor_died_us;      /* when PULL_AWAITS_OFFER began */
-    struct holder recipient;    /* still has to pull items from this node */
+    struct node_process recipient;    /* still has to pull items from this node */
     int64_t recipient_died_us;  /* when GIVE_AWAITS_SUCCESSOR began */
-    struct holder tell;         /* will get the entry of the granule after the next view is published */
-    struct holder done;         /* will be told that this node has pulled all items */
+    struct node_process tell;         /* will get the entry of the granule after the next view is published */
+    struct node_process done;         /* will be told that this node has pulled all items */
     struct yielded yielded;
     struct failover failover;
 };
@@ -91,9 +91,9 @@ void granule_release(struct granule *);
 void pull_enter(struct granule *, enum pull_state);
 void give_enter(struct granule *, enum give_state);
 /* A pull or a give may be ended in any state. */
-void pull_begin(struct cluster *, unsigned granule, const struct holder *donor);
+void pull_begin(struct cluster *, unsigned granule, const struct node_process *donor);
 void pull_end(struct granule *);
-void give_begin(struct cluster *, unsigned granule, enum give_state state, const struct holder *recipient);
+void give_begin(struct cluster *, unsigned granule, enum give_state state, const struct node_process *recipient);
 void give_end(struct cluster *, unsigned granule);
 
 #endif

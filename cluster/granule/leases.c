@@ -196,7 +196,7 @@ bool leases_allow_now(const struct cluster *c, unsigned granule)
     return cluster_now(c) < serving_lease_until(&c->leases->terms, &c->granules[granule].lease);
 }
 
-const uint32_t *leases_items(struct cluster *c)
+const uint32_t *leases_items_id(struct cluster *c)
 {
     if (!cluster_is_bound(c))
         return NULL;

@@ -11,7 +11,7 @@ static bool is_reported(const struct cluster *c, unsigned g, bool had_holder)
 }
 
 /* A node that has left as planned reports by itself what it could not hand over. */
-static bool has_failed(const struct cluster *c, const struct holder *process)
+static bool has_failed(const struct cluster *c, const struct node_process *process)
 {
     return process->boots > 0 && cluster_life(c, process) == HOLDER_DEAD &&
            membership_find(c->members, &process->id, NULL)->state != MEMBER_LEFT;
@@ -24,7 +24,7 @@ void loss_expect(struct cluster *c, unsigned g)
                                                 .had_holder = holders_at(c->table, g)->version > 0};
 }
 
-void loss_give_up_on(struct cluster *c, unsigned g, const struct holder *process)
+void loss_give_up_on(struct cluster *c, unsigned g, const struct node_process *process)
 {
     if (!has_failed(c, process))
         return;

@@ -91,12 +91,12 @@ struct cluster_kept *cluster_keep(struct cluster *c)
 
 /* ---- the next start ------------------------------------------------------------ */
 
-void cluster_recall(struct cluster *c, struct cluster_kept *kept, uint32_t *items)
+void cluster_recall(struct cluster *c, struct cluster_kept *kept, uint32_t *items_id)
 {
     struct leases *l = c->leases;
 
     CHECK(!c->started);
-    memset(items, 0, granules_of(c) * sizeof *items);
+    memset(items_id, 0, granules_of(c) * sizeof *items_id);
     if (!cluster_is_bound(c) || kept->granules != granules_of(c)) {
         free(kept);
         return;
@@ -108,7 +108,7 @@ void cluster_recall(struct cluster *c, struct cluster_kept *kept, uint32_t *item
         granule_activate(c, g);
         if (data_epoch->number > 0 &&
             serving_lease_receive(&c->granules[g].lease, LEASE_ASKS_WITH_FILE, data_epoch))
-            items[g] = l->items_id[g] = c->granules[g].lease.items_id;
+            items_id[g] = l->items_id[g] = c->granules[g].lease.items_id;
     }
 }
 

@@ -6,7 +6,7 @@
 
 #include "cluster/voters/leases_inside.h"
 
-void leases_yield(struct cluster *c, unsigned g, const struct holder *to)
+void leases_yield(struct cluster *c, unsigned g, const struct node_process *to)
 {
     if (!leases_are_used(c))
         return;
@@ -29,25 +29,25 @@ void leases_given(struct cluster *c, unsigned g)
 /* If this node needs leases, it pulls no items before it knows their data epoch, so `pull` still has the
  * donor. If it needs no leases, it may already have pulled everything. Then the table still says which node
  * was the donor. */
-const struct holder *leases_donor(const struct cluster *c, unsigned g)
+const struct node_process *leases_donor(const struct cluster *c, unsigned g)
 {
     const struct held *held = holders_at(c->table, g);
     struct vitals vitals;
 
     if (c->granules[g].lease.state != LEASE_IDLE)
-        return &no_holder;
+        return &no_process;
     if (c->leases->bound || c->granules[g].pull != PULL_NONE)
         return &c->granules[g].source;
     if (!cluster_is_self(c, &held->holder) || cluster_is_self(c, &held->source) ||
         cluster_life(c, &held->source) != HOLDER_LIVES ||
         membership_find(c->members, &held->source.id, &vitals) == NULL || vitals.voters == 0)
-        return &no_holder;
+        return &no_process;
     return &held->source;
 }
 
 static void fetch(struct cluster *c, unsigned g)
 {
-    const struct holder *donor = leases_donor(c, g);
+    const struct node_process *donor = leases_donor(c, g);
     struct grant_message m = {
         .type = GRANT_FETCH, .asker = c->leases->terms.self, .asked_us = cluster_now(c)};
     struct grant_item item = {.granule = g};
@@ -58,7 +58,7 @@ static void fetch(struct cluster *c, unsigned g)
     grant_write(&w, room, sizeof room, granules_of(c), &m);
     for (unsigned i = 0; i < granules_of(c); i++) {
         item.granule = i;
-        if (holder_equals(leases_donor(c, i), donor) && !grant_write_item(&w, &item)) {
+        if (process_equals(leases_donor(c, i), donor) && !grant_write_item(&w, &item)) {
             cluster_send(c, &donor->id, grant_written(&w));
             grant_write(&w, room, sizeof room, granules_of(c), &m);
             grant_write_item(&w, &item);
@@ -102,7 +102,7 @@ void leases_take_data_epochs(struct cluster *c, const struct message_sender *fro
 {
     for (unsigned i = 0; i < m->count; i++) {
         struct grant_item item = grant_message_item(m, i);
-        const struct holder *donor = leases_donor(c, item.granule);
+        const struct node_process *donor = leases_donor(c, item.granule);
         if (donor->boots == 0 || !node_id_equals(&donor->id, &from->id))
             continue;
         if (item.data_epoch.number == 0 || !failover_receive(c, item.granule, &item.data_epoch))
@@ -115,10 +115,10 @@ void leases_take_data_epochs(struct cluster *c, const struct message_sender *fro
 void leases_fetch(struct cluster *c)
 {
     FOR_EACH_ACTIVE (c, g) {
-        const struct holder *donor = leases_donor(c, g);
+        const struct node_process *donor = leases_donor(c, g);
         bool first = donor->boots > 0;
         for (unsigned i = 0; first && i < g; i++)
-            first = !holder_equals(leases_donor(c, i), donor);
+            first = !process_equals(leases_donor(c, i), donor);
         if (first)
             fetch(c, g);
     }

@@ -95,7 +95,7 @@ static bool completes_takeover(struct cluster *c, unsigned g, int64_t now)
     const struct leases *l = c->leases;
 
     return lease_is_takeover(&c->granules[g].lease) && c->granules[g].failover.claim.has_replica &&
-           holder_equals(&c->granules[g].failover.claim.dead, &l->succeeded) &&
+           process_equals(&c->granules[g].failover.claim.dead, &l->succeeded) &&
            !serving_lease_is_hopeless(&l->terms, &c->granules[g].lease) &&
            granule_waits(&c->granules[g], WAIT_VOTERS,
                          l->succeeded_us + TAKEOVER_LEASES * c->options.lease_us, now);
@@ -135,7 +135,7 @@ static bool has_successor(const struct cluster *c, const struct record *dead)
 }
 
 /* A process that was declared dead may only be frozen or cut off. */
-static bool may_return(const struct cluster *c, const struct holder *process)
+static bool may_return(const struct cluster *c, const struct node_process *process)
 {
     const struct record *r = process->boots > 0 ? membership_find(c->members, &process->id, NULL) : NULL;
 
@@ -143,7 +143,7 @@ static bool may_return(const struct cluster *c, const struct holder *process)
            !has_successor(c, r);
 }
 
-int64_t wait_for_return_us(const struct cluster *c, const struct holder *process)
+int64_t wait_for_return_us(const struct cluster *c, const struct node_process *process)
 {
     return c->leases->keeps_keys && may_return(c, process) ? PROTECTED_WAIT * c->options.lease_us : 0;
 }
@@ -159,7 +159,7 @@ bool wait_for_late_node(const struct cluster *c, const struct node_id *id)
 
 bool wait_for_late_holder(const struct cluster *c, unsigned g)
 {
-    const struct holder *holder = &holders_at(c->table, g)->holder;
+    const struct node_process *holder = &holders_at(c->table, g)->holder;
 
     return wait_for_late_node(c, &holder->id) && may_return(c, holder);
 }
@@ -205,7 +205,7 @@ void cluster_unserved(const struct cluster *c, struct unserved_slots by_reason[W
 void cluster_flushed(struct cluster *c)
 {
     for (unsigned g = 0; standbys_exist(c) && g < granules_of(c); g++) {
-        const struct holder *donor = &holders_at(c->table, g)->source;
+        const struct node_process *donor = &holders_at(c->table, g)->source;
 
         granule_activate(c, g);
         if (donor->boots > 0 && cluster_life(c, donor) == HOLDER_DEAD) {

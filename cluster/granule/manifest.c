@@ -22,12 +22,12 @@ static void fill_manifest_entry(const struct cluster *c, unsigned g, struct mani
                                                        : TRANSFER_NONE;
     if (lease_has_items(lease) && !lease_is_takeover(lease)) {
         entry->data_epoch = lease->data_epoch;
-        entry->items = lease->items_id;
+        entry->items_id = lease->items_id;
         if (c->granules[g].pull != PULL_FROM_STANDBY)
             entry->source = c->granules[g].source;
     } else if (is_donor(c, g)) {
         entry->data_epoch = data_epoch_before_transfer(&c->granules[g].yielded.data_epoch);
-        entry->items = c->granules[g].yielded.items_id;
+        entry->items_id = c->granules[g].yielded.items_id;
         entry->recipient = c->granules[g].recipient;
     }
 }
@@ -90,7 +90,7 @@ bool cluster_is_recovering(const struct cluster *c)
             c->granules[g].give == GIVE_AWAITS_SUCCESSOR || is_untold(c, g) ||
             lease_is_takeover(&c->granules[g].lease) || c->granules[g].pull == PULL_FROM_STANDBY ||
             (c->granules[g].give != GIVE_NONE &&
-             !holder_equals(&c->granules[g].recipient, &c->granules[g].yielded.to)))
+             !process_equals(&c->granules[g].recipient, &c->granules[g].yielded.to)))
             return true;
     }
     return false;

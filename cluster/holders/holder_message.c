@@ -45,16 +45,16 @@ void holder_write_entries(struct holder_writer *w, uint8_t *room, size_t size, u
 }
 
 /* Returns the index of the holder. If the holder is not in the list yet, returns the length of the list. */
-static unsigned place_of(const struct holder_writer *w, const struct holder *h)
+static unsigned place_of(const struct holder_writer *w, const struct node_process *h)
 {
     unsigned i = 0;
 
-    while (i < w->holder_count && !holder_equals(&w->holders[i], h))
+    while (i < w->holder_count && !process_equals(&w->holders[i], h))
         i++;
     return i;
 }
 
-static unsigned place_or_add(struct holder_writer *w, const struct holder *h)
+static unsigned place_or_add(struct holder_writer *w, const struct node_process *h)
 {
     unsigned place = place_of(w, h);
 
@@ -130,7 +130,7 @@ bool holder_message_is(struct slice packet)
     return packet.len >= 2 && packet.data[0] == MESSAGE_VERSION && packet.data[1] >= HOLDER_ENTRIES;
 }
 
-static void holder_at(const struct holder_message *m, unsigned i, struct holder *out)
+static void holder_at(const struct holder_message *m, unsigned i, struct node_process *out)
 {
     memcpy(out->id.bytes, m->holders + i * HOLDER, NODE_ID_BYTES);
     out->boots = big_endian_get(m->holders + i * HOLDER + NODE_ID_BYTES, 8);

@@ -57,7 +57,7 @@ struct holder_writer {
     uint8_t *bytes;
     size_t len, room;
     unsigned count, holder_count;
-    struct holder holders[HOLDER_HOLDERS_MAX];
+    struct node_process holders[HOLDER_HOLDERS_MAX];
 };
 void holder_write_entries(struct holder_writer *, uint8_t *room, size_t size, unsigned granules,
                           uint16_t buckets);

@@ -51,16 +51,17 @@ static inline uint64_t holders_after_loss(uint64_t version)
     return version + ((uint64_t)(holders_losses(version) < HOLDERS_LOSSES_MAX) << HOLDERS_LOSS_SHIFT);
 }
 
-struct holder {
+/* Identifies one process of a node. A restart gives the node a new one. */
+struct node_process {
     struct node_id id;
-    uint64_t boots; /* how often the node had been started; 0: there is no holder */
+    uint64_t boots; /* how often the node had been started; 0: no process */
 };
 
 struct held {
     uint64_t version; /* 0: the granule never had a holder */
-    struct holder holder;
+    struct node_process holder;
     /* The process that gave the granule away, if there is one; only a hint, which is not merged. */
-    struct holder source;
+    struct node_process source;
 };
 
 struct holders;
@@ -79,7 +80,7 @@ uint64_t holders_hash(const struct holders *);
 /* Ends the process if the table is inconsistent. For tests. */
 void holders_check(const struct holders *);
 
-static inline bool holder_equals(const struct holder *a, const struct holder *b)
+static inline bool process_equals(const struct node_process *a, const struct node_process *b)
 {
     return a->boots == b->boots && node_id_equals(&a->id, &b->id);
 }

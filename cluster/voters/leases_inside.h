@@ -100,7 +100,7 @@ struct leases {
     struct cluster_kept *kept; /* what this voter has read from the save-file, until it starts */
     bool has_standbys;         /* the option standby is on */
     bool keeps_keys;           /* see cluster_set_keeps_keys() */
-    struct holder succeeded;   /* the last dead node of which this one has taken over a granule */
+    struct node_process succeeded;   /* the last dead node of which this one has taken over a granule */
     int64_t succeeded_us;
     unsigned awaited;          /* see cluster_awaited_granules() */
     struct grant_item *offers; /* room for those of one round */
@@ -311,7 +311,7 @@ bool sync_is_stuck(const struct cluster *);
 
 /* ---- leases_wait.c: some voters or holders are absent ---- */
 /* Returns how much longer than usual this node waits for the items of that process, or 0. */
-int64_t wait_for_return_us(const struct cluster *, const struct holder *process);
+int64_t wait_for_return_us(const struct cluster *, const struct node_process *process);
 /* Called at the beginning of each round. */
 void wait_note_quorum(struct cluster *, int64_t now_us);
 /* For a granule that this node asks for, but does not serve: returns true if it must not give up yet. */
@@ -329,7 +329,7 @@ bool leases_answer(struct cluster *, const struct address *from, const struct gr
 
 /* ---- leases_transfer.c: passes data epochs from donors to recipients ---- */
 /* Returns the node that has to be asked for the data epoch of this granule; boots 0: none. */
-const struct holder *leases_donor(const struct cluster *, unsigned granule);
+const struct node_process *leases_donor(const struct cluster *, unsigned granule);
 void leases_fetch(struct cluster *);
 void leases_tell_data_epochs(struct cluster *, const struct message_sender *from,
                              const struct grant_message *);

@@ -324,7 +324,7 @@ static bool can_decide(const struct cluster *c, const struct voters_record *pres
 /* Returns true if another living node holds the granule, and has the same voters as this one. */
 static bool is_held_by_peer(const struct cluster *c, unsigned g)
 {
-    const struct holder *holder = &holders_at(c->table, g)->holder;
+    const struct node_process *holder = &holders_at(c->table, g)->holder;
     const struct voter_advert *advert;
 
     if (node_id_equals(&holder->id, &c->self) || cluster_life(c, holder) != HOLDER_LIVES)

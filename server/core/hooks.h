@@ -224,11 +224,11 @@ struct hooks {
     bool (*update_manifest)(struct server *server, const struct manifest_news *news);
     enum fence_task (*fence_task)(struct server *server);
     void (*fenced)(struct server *server);
-    bool (*manifest_entry)(struct server *server, const struct holder *dead, unsigned granule,
+    bool (*manifest_entry)(struct server *server, const struct node_process *dead, unsigned granule,
                            struct manifest_entry *out);
-    void (*takes_over)(struct server *server, unsigned granule, const struct holder *dead,
+    void (*takes_over)(struct server *server, unsigned granule, const struct node_process *dead,
                        enum promotion promotion);
-    uint32_t (*fence_count_of)(struct server *server, const struct holder *donor);
+    uint32_t (*fence_count_of)(struct server *server, const struct node_process *donor);
     /* Any thread may call it, also outside of a cluster. It takes about a microsecond. */
     void (*protection)(struct server *server, struct protection *out);
     /* Returns how many keys of this node have a copy, in percent. */

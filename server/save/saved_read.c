@@ -348,12 +348,12 @@ bool saved_discard(const struct server *server)
 /* From now on, the voters decide which items this node may serve. The others are dropped. */
 static void ask_voters(struct reading *r)
 {
-    uint32_t items[GRANULES_MAX];
+    uint32_t items_id[GRANULES_MAX];
     unsigned granules = r->kept->granules;
 
-    control_recall(r->server->control, r->kept, items);
+    control_recall(r->server->control, r->kept, items_id);
     r->kept = NULL;
-    handover_recall(r->server, items, granules);
+    handover_recall(r->server, items_id, granules);
 }
 
 static void take_up_flush(struct reading *r)

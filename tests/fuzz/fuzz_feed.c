@@ -3,7 +3,7 @@
 #include "server/nodes/standby/feed_wire.h"
 #include "tests/fuzz/target.h"
 
-static bool is_same_holder(const struct holder *a, const struct holder *b)
+static bool is_same_process(const struct node_process *a, const struct node_process *b)
 {
     return node_id_equals(&a->id, &b->id) && a->boots == b->boots;
 }
@@ -11,8 +11,8 @@ static bool is_same_holder(const struct holder *a, const struct holder *b)
 static bool is_same_manifest_entry(const struct manifest_entry *a, const struct manifest_entry *b)
 {
     return a->data_epoch.number == b->data_epoch.number && a->data_epoch.founder == b->data_epoch.founder &&
-           a->data_epoch.transfers == b->data_epoch.transfers && is_same_holder(&a->source, &b->source) &&
-           is_same_holder(&a->recipient, &b->recipient) && a->has_items == b->has_items &&
+           a->data_epoch.transfers == b->data_epoch.transfers && is_same_process(&a->source, &b->source) &&
+           is_same_process(&a->recipient, &b->recipient) && a->has_items == b->has_items &&
            a->is_second == b->is_second && a->fence_count == b->fence_count;
 }
 

@@ -19,11 +19,11 @@ static unsigned granules_in(const struct fleet *f)
 static void find_value(struct fleet_node *n, const struct cluster_state *state, unsigned g)
 {
     struct fleet *f = n->fleet;
-    uint32_t items = state->items != NULL ? state->items[g] : 0;
+    uint32_t items_id = state->items_id != NULL ? state->items_id[g] : 0;
 
-    if (items == 0 || items != n->items[g])
+    if (items_id == 0 || items_id != n->items_id[g])
         n->value[g] = 0;
-    n->items[g] = items;
+    n->items_id[g] = items_id;
     for (unsigned i = 0; state->source[g] != NOBODY && i < f->count; i++) {
         struct node_id id = world_id(f->world, i);
 
@@ -32,7 +32,7 @@ static void find_value(struct fleet_node *n, const struct cluster_state *state, 
     }
     if (f->trace && n->value[g] < f->written[g])
         printf("# %10.6f s node %u serves granule %u with value %u instead of %u, items %u\n",
-               (double)world_now_us(f->world) / 1e6, n->index, g, n->value[g], f->written[g], items);
+               (double)world_now_us(f->world) / 1e6, n->index, g, n->value[g], f->written[g], items_id);
     f->lost += n->value[g] == 0 && f->written[g] > 0;
     f->olds += n->value[g] > 0 && n->value[g] < f->written[g];
 }
@@ -66,7 +66,7 @@ static void on_publish(void *owner, const struct cluster_state *state, enum clus
         if (f->saves && serves && !n->serves[g])
             find_value(n, state, g);
         if (n->standby != NULL && serves && !n->serves[g])
-            fleet_standbys_open(n, g, state->items != NULL ? state->items[g] : 0);
+            fleet_standbys_open(n, g, state->items_id != NULL ? state->items_id[g] : 0);
         n->serves[g] = serves;
         if (state->source[g] == NOBODY) {
             f->cut_short += n->pulls_until[g] > now;
@@ -182,7 +182,7 @@ struct fleet *fleet_new(unsigned nodes, uint64_t seed)
                                           .lease_until = calloc(GRANULES_MAX, sizeof(int64_t)),
                                           .pulls_until = calloc(GRANULES_MAX, sizeof(int64_t)),
                                           .value = calloc(GRANULES_MAX, sizeof(unsigned)),
-                                          .items = calloc(GRANULES_MAX, sizeof(uint32_t))};
+                                          .items_id = calloc(GRANULES_MAX, sizeof(uint32_t))};
     return f;
 }
 
@@ -199,7 +199,7 @@ void fleet_free(struct fleet **f)
         free((*f)->nodes[i].pulls_until);
         fleet_standbys_end(&(*f)->nodes[i]);
         free((*f)->nodes[i].value);
-        free((*f)->nodes[i].items);
+        free((*f)->nodes[i].items_id);
         free((*f)->nodes[i].file);
     }
     world_free(&(*f)->world);
@@ -253,7 +253,7 @@ void fleet_start(struct fleet *f, unsigned node)
     if (!f->seedless)
         membership_seeds(cluster_membership(n->cluster), seeds, f->count < 3 ? f->count : 3, 3);
     if (n->file != NULL)
-        cluster_recall(n->cluster, n->file, n->items);
+        cluster_recall(n->cluster, n->file, n->items_id);
     n->file = NULL;
     world_boot(f->world, node, cluster_user(n->cluster));
     cluster_start(n->cluster);
@@ -317,7 +317,7 @@ void fleet_kill(struct fleet *f, unsigned node)
     n->writes_us = 0;
     for (unsigned g = 0; g < granules_in(f); g++) {
         if (n->file == NULL)
-            n->value[g] = n->items[g] = 0;
+            n->value[g] = n->items_id[g] = 0;
         n->serves[g] = false;
         n->serves_until[g] = n->pulls_until[g] = n->lease_until[g] = 0;
     }

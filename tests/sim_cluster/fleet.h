@@ -38,7 +38,7 @@ struct fleet_node {
     /* Only with `saves` or `standby`: the number of the last value in each granule, and the number that
      * identifies its items (see cluster_state). `file` is what the node has saved. */
     unsigned *value;
-    uint32_t *items;
+    uint32_t *items_id;
     struct cluster_kept *file;
 };
 

@@ -11,7 +11,7 @@
 
 struct fleet_replica {
     struct fleet_replica *older;
-    struct holder holder;
+    struct node_process holder;
     bool is_closed, is_deleted, is_second;
     uint32_t fence_count;
     struct manifest_entry *manifest;
@@ -83,16 +83,16 @@ static struct fleet_replica *add_replica(struct fleet_node *standby_node, const 
     return standby_node->standby->replicas = replica;
 }
 
-static struct fleet_replica *find_replica(const struct fleet_node *n, const struct holder *holder)
+static struct fleet_replica *find_replica(const struct fleet_node *n, const struct node_process *holder)
 {
     struct fleet_replica *replica = n->standby->replicas;
 
-    while (replica != NULL && !holder_equals(&replica->holder, holder))
+    while (replica != NULL && !process_equals(&replica->holder, holder))
         replica = replica->older;
     return replica != NULL && !replica->is_deleted ? replica : NULL;
 }
 
-static bool on_manifest_entry(void *owner, const struct holder *dead, unsigned g, struct manifest_entry *out)
+static bool on_manifest_entry(void *owner, const struct node_process *dead, unsigned g, struct manifest_entry *out)
 {
     struct fleet_replica *replica = find_replica(owner, dead);
 
@@ -105,7 +105,7 @@ static bool on_manifest_entry(void *owner, const struct holder *dead, unsigned g
     return true;
 }
 
-static void on_takes_over(void *owner, unsigned g, const struct holder *dead, enum promotion kind)
+static void on_takes_over(void *owner, unsigned g, const struct node_process *dead, enum promotion kind)
 {
     struct fleet_node *n = owner;
     const struct fleet_replica *replica = find_replica(n, dead);
@@ -117,7 +117,7 @@ static void on_takes_over(void *owner, unsigned g, const struct holder *dead, en
     n->fleet->promotions[kind]++;
 }
 
-static uint32_t on_fence_count(void *owner, const struct holder *donor)
+static uint32_t on_fence_count(void *owner, const struct node_process *donor)
 {
     const struct fleet_node *n = owner;
     unsigned node = node_with(n->fleet, &donor->id);
@@ -134,13 +134,13 @@ static unsigned value_in(const struct fleet_promotion *promotion, unsigned g)
                : 0;
 }
 
-void fleet_standbys_open(struct fleet_node *n, unsigned g, uint32_t items)
+void fleet_standbys_open(struct fleet_node *n, unsigned g, uint32_t items_id)
 {
     const struct fleet_promotion *promotion = &n->standby->promotions[g];
 
-    if (items == 0 || items != n->items[g])
+    if (items_id == 0 || items_id != n->items_id[g])
         n->value[g] = 0;
-    n->items[g] = items;
+    n->items_id[g] = items_id;
     if (promotion->kind == PROMOTION_SERVED && value_in(promotion, g) != 0)
         n->value[g] = value_in(promotion, g);
 }
@@ -185,7 +185,7 @@ static void write_replica(const struct fleet_node *n, struct fleet_replica *repl
 {
     cluster_manifest(n->cluster, replica->manifest);
     for (unsigned g = 0; g < granules_in(n->fleet); g++) {
-        replica->manifest[g].has_items = replica->manifest[g].items == n->items[g];
+        replica->manifest[g].has_items = replica->manifest[g].items_id == n->items_id[g];
         replica->value[g] = n->value[g];
     }
     replica->fence_count = n->standby->fence_count;

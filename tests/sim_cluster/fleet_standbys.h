@@ -25,7 +25,7 @@ void fleet_drop_replica(struct fleet *, unsigned node);
 void fleet_standbys_start(struct fleet_node *, struct cluster_hooks *);
 void fleet_standbys_end(struct fleet_node *);
 /* The node begins to serve a granule, with the items that have this number. */
-void fleet_standbys_open(struct fleet_node *, unsigned granule, uint32_t items);
+void fleet_standbys_open(struct fleet_node *, unsigned granule, uint32_t items_id);
 /* Pulls items, checks and changes the values, and feeds the standby. */
 void fleet_standbys_step(struct fleet_node *);
 

@@ -146,7 +146,7 @@ bool control_is_strict(const struct control *control);
  * control_stop(). */
 struct cluster_kept *control_keep(struct control *control);
 /* See cluster_recall(). Call it before control_start(). */
-void control_recall(struct control *control, struct cluster_kept *kept, uint32_t *items);
+void control_recall(struct control *control, struct cluster_kept *kept, uint32_t *items_id);
 
 /* Stops the node when an operator wants it. In a cluster, with `drain`, it first hands its granules over
  * if there is another node. */

@@ -244,7 +244,7 @@ struct cluster_kept *control_keep(struct control *c)
     return cluster_keep(c->cluster);
 }
 
-void control_recall(struct control *c, struct cluster_kept *kept, uint32_t *items)
+void control_recall(struct control *c, struct cluster_kept *kept, uint32_t *items_id)
 {
-    cluster_recall(c->cluster, kept, items);
+    cluster_recall(c->cluster, kept, items_id);
 }

@@ -56,10 +56,10 @@ static bool holds(const struct routes *r, unsigned granule)
     return r->self != NOBODY && r->view->holder[granule] == r->self;
 }
 
-/* While this node needs no leases, `items` is 0. Its items are then valid until it loses the granule. */
+/* While this node needs no leases, `items_id` is 0. Its items are then valid until it loses the granule. */
 static bool has_other_items(const struct routes *before, const struct routes *now, unsigned granule)
 {
-    uint32_t was = before->items[granule], is = now->items[granule];
+    uint32_t was = before->items_id[granule], is = now->items_id[granule];
 
     if (holds(before, granule) && holds(now, granule) && (was == 0 || is == 0))
         return false;
@@ -134,8 +134,8 @@ static struct routes *make_routes(const struct cluster_state *state)
     fill_holders(r);
     fill_sources(r, state->source);
     memcpy(r->losses, state->losses, sizeof r->losses);
-    if (state->items != NULL)
-        memcpy(r->items, state->items, r->view->rules.granules * sizeof *r->items);
+    if (state->items_id != NULL)
+        memcpy(r->items_id, state->items_id, r->view->rules.granules * sizeof *r->items_id);
     return r;
 }
 

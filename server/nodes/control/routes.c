@@ -43,7 +43,7 @@ struct routes *routes_new(const struct view *view, uint16_t self)
         r->source[granule] = NOBODY;
         r->losses[granule] = 0;
         r->failed_over[granule] = false;
-        r->items[granule] = r->generation[granule] = r->moved[granule] = 0;
+        r->items_id[granule] = r->generation[granule] = r->moved[granule] = 0;
     }
     return r;
 }

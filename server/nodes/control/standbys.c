@@ -11,7 +11,7 @@ enum { CHECK_TURNS = 32 }; /* with self-check: turns without a change for each c
 
 /* ---- hooks of cluster.h ---- */
 
-static bool on_manifest_entry(void *owner, const struct holder *dead, unsigned granule,
+static bool on_manifest_entry(void *owner, const struct node_process *dead, unsigned granule,
                               struct manifest_entry *out)
 {
     const struct control *c = owner;
@@ -19,14 +19,14 @@ static bool on_manifest_entry(void *owner, const struct holder *dead, unsigned g
     return hooks.manifest_entry(c->server, dead, granule, out);
 }
 
-static void on_takes_over(void *owner, unsigned granule, const struct holder *dead, enum promotion promotion)
+static void on_takes_over(void *owner, unsigned granule, const struct node_process *dead, enum promotion promotion)
 {
     const struct control *c = owner;
 
     hooks.takes_over(c->server, granule, dead, promotion);
 }
 
-static uint32_t on_fence_count(void *owner, const struct holder *donor)
+static uint32_t on_fence_count(void *owner, const struct node_process *donor)
 {
     const struct control *c = owner;
 
@@ -57,8 +57,8 @@ static void check_unchanged(const struct control *c)
     for (unsigned g = 0, count = granules_of(c); g < count; g++) {
         const struct manifest_entry *is = &entries[g], *was = &c->manifest.entries[g];
 
-        CHECK(data_epoch_compare(&is->data_epoch, &was->data_epoch) == 0 && is->items == was->items);
-        CHECK(holder_equals(&is->source, &was->source) && holder_equals(&is->recipient, &was->recipient));
+        CHECK(data_epoch_compare(&is->data_epoch, &was->data_epoch) == 0 && is->items_id == was->items_id);
+        CHECK(process_equals(&is->source, &was->source) && process_equals(&is->recipient, &was->recipient));
         CHECK(is->transfer == was->transfer);
     }
     CHECK(cluster_is_recovering(c->cluster) == c->manifest.is_recovering);

@@ -73,9 +73,9 @@ bool handover_has_leftovers(const struct server *server);
 /* Continues the background work. Call it regularly. */
 void handover_tick(struct worker *worker);
 
-/* Called before the first routes: there are items from a save-file. `items` has a number for each granule
+/* Called before the first routes: there are items from a save-file. `items_id` has a number for each granule
  * that identifies them (see cluster_state), or 0 if they must be dropped. */
-void handover_recall(struct server *server, const uint32_t *items, unsigned granules);
+void handover_recall(struct server *server, const uint32_t *items_id, unsigned granules);
 
 /* ---- for the control thread, around routes_publish() ---- */
 

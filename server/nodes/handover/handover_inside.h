@@ -73,7 +73,7 @@ struct handover {
     bool leftovers[GRANULES_MAX];
     /* For the granules in `leftovers`: the number that identifies their items (see cluster_state), if this
      * node may serve these items again; else 0. */
-    uint32_t items[GRANULES_MAX];
+    uint32_t items_id[GRANULES_MAX];
     /* Those of `leftovers` that this node will serve as soon as their old items are dropped. */
     bool closed[GRANULES_MAX];
     bool has_guests[GRANULES_MAX]; /* this node will serve these as soon as it has put their guests away */

@@ -25,7 +25,7 @@ enum { NO_FAILOVER = UINT16_MAX };
 
 static uint16_t losses_to_compare(const struct server *server, const struct routes *r, unsigned g)
 {
-    return server->standby != NULL && r->items[g] != 0 && r->losses[g] < HOLDERS_LOSSES_MAX ? r->losses[g]
+    return server->standby != NULL && r->items_id[g] != 0 && r->losses[g] < HOLDERS_LOSSES_MAX ? r->losses[g]
                                                                                             : NO_FAILOVER;
 }
 
@@ -105,7 +105,7 @@ static void mark_guests(struct server *server, const struct routes *before, cons
             continue;
         h->leftovers_len += !h->leftovers[g];
         h->leftovers[g] = true;
-        h->items[g] = 0;
+        h->items_id[g] = 0;
         h->losses[g] = NO_FAILOVER;
     }
     joint_forget(server, next);
@@ -116,7 +116,7 @@ static void mark_guests(struct server *server, const struct routes *before, cons
 static void keep_own(struct handover *h, const struct routes *next)
 {
     for (unsigned g = 0; g < h->granules; g++) {
-        if (!h->leftovers[g] || h->items[g] == 0 || h->items[g] != next->items[g] ||
+        if (!h->leftovers[g] || h->items_id[g] == 0 || h->items_id[g] != next->items_id[g] ||
             next->holders[g] != ROUTE_HERE)
             continue;
         h->leftovers[g] = false;
@@ -165,7 +165,7 @@ static void close_for_guests(struct server *server, struct routes *next)
         routes_close(next, h->has_guests);
 }
 
-void handover_recall(struct server *server, const uint32_t *items, unsigned granules)
+void handover_recall(struct server *server, const uint32_t *items_id, unsigned granules)
 {
     struct handover *h = server->handover;
 
@@ -173,7 +173,7 @@ void handover_recall(struct server *server, const uint32_t *items, unsigned gran
     h->granules = granules;
     for (unsigned g = 0; g < granules; g++) {
         h->leftovers[g] = true;
-        h->items[g] = items[g];
+        h->items_id[g] = items_id[g];
         h->losses[g] = NO_FAILOVER;
     }
 }
@@ -268,7 +268,7 @@ void handover_after(struct server *server, const struct routes *before, const st
         some = true;
         h->leftovers_len += !h->leftovers[g];
         h->leftovers[g] = true;
-        h->items[g] = before->items[g];
+        h->items_id[g] = before->items_id[g];
         h->losses[g] = losses_to_compare(server, before, g);
     }
     note_share(server, before, now);

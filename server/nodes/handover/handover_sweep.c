@@ -257,12 +257,12 @@ static void begin_sweep(struct server *server, bool all)
 
     h->sweep_at = h->sweep_dropped = 0;
     for (unsigned g = 0; g < h->granules; g++) {
-        bool waits = h->items[g] != 0 && r->holders[g] == ROUTE_NOBODY;
+        bool waits = h->items_id[g] != 0 && r->holders[g] == ROUTE_NOBODY;
 
         h->swept[g] = h->closed_len > 0 ? h->closed[g] : all && h->leftovers[g] && !waits;
         h->swept_len += h->swept[g];
         if (h->swept[g])
-            h->items[g] = 0;
+            h->items_id[g] = 0;
     }
     if (h->swept_len > 0)
         joint_keys_outdate(server->joint_keys, is_in_sweep, h);

@@ -45,7 +45,7 @@
 #include "server/nodes/handover/reply_cache.h"
 #include "server/nodes/remote/link/call.h"
 
-struct holder;
+struct node_process;
 struct moves;
 
 /* NULL when memory is short. */
@@ -96,7 +96,7 @@ uint64_t move_begin(struct worker *w, uint16_t donor, struct slice body, const s
 /* Repeats questions, and confirms answers. Each worker calls it regularly. */
 void move_tick(struct worker *w);
 /* Returns the highest fence count that this donor has sent since this node last had nothing to pull. */
-uint32_t move_fence_count_of(struct server *server, const struct holder *donor);
+uint32_t move_fence_count_of(struct server *server, const struct node_process *donor);
 void move_forget_fence_counts(struct server *server);
 /* move_has_committed() returns true if this node's standby has the items of all TAKEs to this donor, up to a
  * number that move_last_number() has returned. */

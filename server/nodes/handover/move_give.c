@@ -217,7 +217,7 @@ static void note_undelivered(struct server *server, uint64_t items)
         moves_of(server)->lost_in_drain += items;
 }
 
-static bool has_ended(void *arg, const struct holder *recipient)
+static bool has_ended(void *arg, const struct node_process *recipient)
 {
     const struct worker *w = arg;
     const struct view *view = w->routes.routes->view;
@@ -327,7 +327,7 @@ static void ship(struct worker *w, const struct node_question *q, const struct m
     struct out_place begun = {out->len, out->pins_len};
 
     terms.load.recipient =
-        (struct holder){*q->from, routes_boots(&w->routes.routes->view->members[q->member])};
+        (struct node_process){*q->from, routes_boots(&w->routes.routes->view->members[q->member])};
     header.kind = m->kind;
     inner.header = &header;
     inner.body = m->body;

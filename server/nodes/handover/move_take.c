@@ -53,7 +53,7 @@ struct donor {
 
 struct fenced {
     struct fenced *next;
-    struct holder donor;
+    struct node_process donor;
     uint32_t fence_count;
 };
 
@@ -332,16 +332,16 @@ bool move_has_committed(struct server *server, const struct node_id *donor, uint
     return true;
 }
 
-static struct fenced *fenced_of(const struct moves *ms, const struct holder *donor)
+static struct fenced *fenced_of(const struct moves *ms, const struct node_process *donor)
 {
     struct fenced *fenced = ms->fenced;
 
-    while (fenced != NULL && !holder_equals(&fenced->donor, donor))
+    while (fenced != NULL && !process_equals(&fenced->donor, donor))
         fenced = fenced->next;
     return fenced;
 }
 
-uint32_t move_fence_count_of(struct server *server, const struct holder *donor)
+uint32_t move_fence_count_of(struct server *server, const struct node_process *donor)
 {
     LOCKED(&moves_of(server)->lock);
     const struct fenced *fenced = fenced_of(moves_of(server), donor);
@@ -358,7 +358,7 @@ void move_forget_fence_counts(struct server *server)
 /* Returns false if memory is short. */
 static bool note_fence_count(struct moves *ms, const struct donor *d, uint32_t fence_count)
 {
-    struct holder donor = {d->id, d->boots};
+    struct node_process donor = {d->id, d->boots};
     struct fenced *fenced;
 
     if (fence_count == 0)

@@ -33,7 +33,7 @@ static bool is_saved(const struct count *c, struct slice key)
     unsigned g = routes_granule(c->routes, slot_of_key(key));
 
     return c->saves && (c->routes->holders[g] == ROUTE_HERE ||
-                        (c->routes->holders[g] == ROUTE_NOBODY && c->server->handover->items[g] != 0));
+                        (c->routes->holders[g] == ROUTE_NOBODY && c->server->handover->items_id[g] != 0));
 }
 
 static void count_item(void *arg, const struct scan_item *item)

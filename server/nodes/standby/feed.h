@@ -26,7 +26,7 @@ struct feed {
     struct feed_wire wire; /* must be the first member */
     struct server *server;
     enum feed_state state;
-    struct holder standby_node;
+    struct node_process standby_node;
     char address[ADDRESS_TEXT_MAX]; /* for redis clients */
     uint64_t session;
     struct journal_reader *reader;

@@ -21,7 +21,7 @@ enum {
 
 /* ---- the manifest ---- */
 
-static uint8_t *put_holder(uint8_t *to, const struct holder *h)
+static uint8_t *put_holder(uint8_t *to, const struct node_process *h)
 {
     memcpy(to, &h->id, sizeof h->id);
     return number_put(to + sizeof h->id, h->boots, 8);
@@ -44,7 +44,7 @@ static void put_flushes(struct out *out, const struct flushes *f)
 
 void manifest_put(struct out *out, const struct manifest *manifest, bool is_second, unsigned features)
 {
-    static const struct holder nobody;
+    static const struct node_process nobody;
     bool knows_flushes = features & FEED_KNOWS_FLUSHES;
     uint8_t *to = number_put(out_room(out, MANIFEST_HEAD), manifest->fence_count, 4);
 
@@ -65,9 +65,9 @@ void manifest_put(struct out *out, const struct manifest *manifest, bool is_seco
         put_flushes(out, &manifest->flushes);
 }
 
-static struct holder holder_at(const uint8_t *at)
+static struct node_process holder_at(const uint8_t *at)
 {
-    struct holder h = {.boots = number_get(at + sizeof h.id, 8)};
+    struct node_process h = {.boots = number_get(at + sizeof h.id, 8)};
 
     memcpy(&h.id, at, sizeof h.id);
     return h;

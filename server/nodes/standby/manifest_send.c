@@ -15,7 +15,7 @@
 #include "protocol/key_names.h"
 #include "server/nodes/handover/retention.h"
 
-static const struct holder nobody;
+static const struct node_process nobody;
 
 /* ---- the manifest ---- */
 
@@ -40,7 +40,7 @@ static void tell_standbys(struct server *server, bool has_lost_source)
 static bool is_same(const struct manifest_entry *a, const struct manifest_entry *b)
 {
     return data_epoch_compare(&a->data_epoch, &b->data_epoch) == 0 && a->has_items == b->has_items &&
-           holder_equals(&a->source, &b->source) && holder_equals(&a->recipient, &b->recipient);
+           process_equals(&a->source, &b->source) && process_equals(&a->recipient, &b->recipient);
 }
 
 static bool is_empty(const struct manifest_entry *b)
@@ -67,13 +67,13 @@ static void revise(struct server *server, const struct manifest_news *news)
         if (b.transfer != was->transfer)
             flushes_forget(&s->manifest.flushes, g);
         was->transfer = b.transfer;
-        b.has_items = b.data_epoch.number > 0 && b.items == s->opened[g];
+        b.has_items = b.data_epoch.number > 0 && b.items_id == s->opened[g];
         if (s->is_spoilt[g])
             b.source = nobody;
         if (is_same(&b, was))
             continue;
         differs = true;
-        has_lost_source |= was->source.boots > 0 && !holder_equals(&was->source, &b.source);
+        has_lost_source |= was->source.boots > 0 && !process_equals(&was->source, &b.source);
         if (b.recipient.boots > 0 && was->recipient.boots == 0)
             s->yielded = next;
         if (was->has_items && b.has_items && !data_epoch_continues(&was->data_epoch, &b.data_epoch))
@@ -269,7 +269,7 @@ void standby_opens(struct server *server, const struct routes *next)
     LOCKED(&s->lock);
     for (unsigned g = 0; g < next->view->rules.granules; g++) {
         if (next->holders[g] == ROUTE_HERE)
-            s->opened[g] = next->items[g];
+            s->opened[g] = next->items_id[g];
     }
 }
 

@@ -37,13 +37,13 @@ static struct replica *replica_of(struct replicas *all, unsigned owner)
 /* ---- for the control thread ---- */
 
 /* A process has several replicas here if it was wrongly declared dead. The latest one counts. */
-static struct replica *find(struct replicas *all, const struct holder *dead, bool must_be_closed)
+static struct replica *find(struct replicas *all, const struct node_process *dead, bool must_be_closed)
 {
     struct replica *found = NULL;
 
     for (struct replica *replica = all->all; replica < all->all + HIDDEN_REPLICAS; replica++) {
         if ((replica->state == REPLICA_CLOSED || (replica->state == REPLICA_OPEN && !must_be_closed)) &&
-            replica->manifest != NULL && holder_equals(&replica->holder, dead) &&
+            replica->manifest != NULL && process_equals(&replica->holder, dead) &&
             (found == NULL || replica->heard_ms > found->heard_ms))
             found = replica;
     }
@@ -58,7 +58,7 @@ static void copy_flushes(const struct replica *replica, unsigned g, bool *databa
             replica->manifest->granules[g].source.boots > 0 && flushes_have(&replica->manifest->flushes, db, g);
 }
 
-static bool close_replica(struct server *server, const struct holder *dead, unsigned granule,
+static bool close_replica(struct server *server, const struct node_process *dead, unsigned granule,
                           struct manifest_entry *out, bool *flushed)
 {
     LOCKED(&server->standby->replicas->lock);
@@ -79,7 +79,7 @@ static bool close_replica(struct server *server, const struct holder *dead, unsi
     return true;
 }
 
-bool standby_manifest_entry(struct server *server, const struct holder *dead, unsigned granule,
+bool standby_manifest_entry(struct server *server, const struct node_process *dead, unsigned granule,
                             struct manifest_entry *out)
 {
     bool flushed[STORE_DATABASES_MAX] = {false};
@@ -91,7 +91,7 @@ bool standby_manifest_entry(struct server *server, const struct holder *dead, un
     return true;
 }
 
-static void set_promotion(struct server *server, unsigned g, const struct holder *dead,
+static void set_promotion(struct server *server, unsigned g, const struct node_process *dead,
                           enum promotion promotion, bool *flushed)
 {
     struct replicas *all = server->standby->replicas;
@@ -148,7 +148,7 @@ static void end_offer(struct server *server, unsigned g)
     retention_drop_some(server, server->standby->local, is_of_offer, &offer);
 }
 
-void standby_takes_over(struct server *server, unsigned g, const struct holder *dead,
+void standby_takes_over(struct server *server, unsigned g, const struct node_process *dead,
                         enum promotion promotion)
 {
     bool was_offered = hidden_of(server)->offered[g] != HIDDEN_NOBODY;

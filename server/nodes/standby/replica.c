@@ -285,7 +285,7 @@ static void free_void(struct replicas *all)
     }
 }
 
-static struct replica *begin_replica(struct replicas *all, const struct holder *holder, uint64_t session)
+static struct replica *begin_replica(struct replicas *all, const struct node_process *holder, uint64_t session)
 {
     LOCKED(&all->lock);
     struct replica *replica = all->all;
@@ -327,14 +327,14 @@ static void abandon(struct replica *replica, enum feed_start start)
 }
 
 /* Returns the open replica of this session. A process that begins a new one has given up the others. */
-static struct replica *find_session(struct replicas *all, const struct holder *holder, uint64_t session,
+static struct replica *find_session(struct replicas *all, const struct node_process *holder, uint64_t session,
                                     enum feed_start start)
 {
     LOCKED(&all->lock);
     struct replica *found = NULL;
 
     for (struct replica *replica = all->all; replica < all->all + HIDDEN_REPLICAS; replica++) {
-        if ((replica->state != REPLICA_OPEN && replica->state != REPLICA_CLOSED) || !holder_equals(&replica->holder, holder))
+        if ((replica->state != REPLICA_OPEN && replica->state != REPLICA_CLOSED) || !process_equals(&replica->holder, holder))
             continue;
         if (replica->session == session && replica->state == REPLICA_OPEN)
             found = replica;
@@ -345,13 +345,13 @@ static struct replica *find_session(struct replicas *all, const struct holder *h
 }
 
 /* The holder was declared dead. A second replica of it could not be offered while the first one is. */
-static bool uses_replica_of(struct replicas *all, const struct holder *holder)
+static bool uses_replica_of(struct replicas *all, const struct node_process *holder)
 {
     LOCKED(&all->lock);
     const struct replica *replica = all->all;
 
     while (replica < all->all + HIDDEN_REPLICAS &&
-           !(replica->state == REPLICA_CLOSED && replica->uses > 0 && holder_equals(&replica->holder, holder)))
+           !(replica->state == REPLICA_CLOSED && replica->uses > 0 && process_equals(&replica->holder, holder)))
         replica++;
     return replica < all->all + HIDDEN_REPLICAS;
 }
@@ -370,7 +370,7 @@ static bool make_room_for(struct replicas *all, uint64_t bytes, bool is_new_repl
 
 static void greet(struct replicas *all, struct feed_conn *in)
 {
-    struct holder holder = {in->handshake.other, number_get(in->question + 8, 8)};
+    struct node_process holder = {in->handshake.other, number_get(in->question + 8, 8)};
     uint64_t session = number_get(in->question, 8);
     enum feed_start start = in->question[24];
     bool is_new = start != FEED_RESUMES;
@@ -404,7 +404,7 @@ static void greet(struct replicas *all, struct feed_conn *in)
 static void supersede_others(struct replicas *all, const struct replica *newest)
 {
     for (struct replica *replica = all->all; replica < all->all + HIDDEN_REPLICAS; replica++) {
-        if (replica == newest || !holder_equals(&replica->holder, &newest->holder))
+        if (replica == newest || !process_equals(&replica->holder, &newest->holder))
             continue;
         replica->is_superseded = true;
         make_void(replica, FEED_OVER);
@@ -551,7 +551,7 @@ static void on_ready(struct loop_source *source, unsigned events)
 
 /* ---- regularly ---- */
 
-static bool lives(const struct view *view, const struct holder *holder)
+static bool lives(const struct view *view, const struct node_process *holder)
 {
     uint16_t member = view_find(view, &holder->id);
 

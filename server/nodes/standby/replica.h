@@ -27,7 +27,7 @@ struct replica {
     enum feed_status end; /* the status that the holder gets for a void replica */
     struct server *server;
     unsigned owner; /* see handover/hidden.h */
-    struct holder holder;
+    struct node_process holder;
     uint64_t session, applied;
     bool is_applying;
     int64_t unwanted_ms; /* see shed_one(); on the clock of items, or 0. Only for the standby's thread */

@@ -44,10 +44,10 @@ struct feed *replication_standby(struct standby *s)
 
 /* ---- nodes that have failed ---- */
 
-static struct cooldown *find_cooldown(struct standby *s, const struct holder *node)
+static struct cooldown *find_cooldown(struct standby *s, const struct node_process *node)
 {
     for (struct cooldown *cooldown = s->cooldown; cooldown < s->cooldown + COOLDOWNS; cooldown++) {
-        if (holder_equals(&cooldown->node, node))
+        if (process_equals(&cooldown->node, node))
             return cooldown;
     }
     return NULL;
@@ -363,7 +363,7 @@ static bool has_other_candidate(struct server *server, const struct routes *r)
         const struct view_member *m = &r->view->members[i];
 
         if (i != r->self && m->state == VIEW_ACTIVE && m->weight > 0 &&
-            !has_no_room(find_cooldown(s, &(struct holder){m->id, routes_boots(m)})))
+            !has_no_room(find_cooldown(s, &(struct node_process){m->id, routes_boots(m)})))
             return true;
     }
     return false;
@@ -398,7 +398,7 @@ static bool is_able(void *arg, uint16_t member)
 {
     const struct candidates *c = arg;
     const struct view_member *m = &c->view->members[member];
-    const struct cooldown *cooldown = find_cooldown(c->server->standby, &(struct holder){m->id, routes_boots(m)});
+    const struct cooldown *cooldown = find_cooldown(c->server->standby, &(struct node_process){m->id, routes_boots(m)});
 
     return rule_news_standby_of(c->server, m) == PEER_HAS_STANDBY &&
            (cooldown == NULL || clock_ticks_ms() >= cooldown->until_ms);

@@ -68,9 +68,9 @@ unsigned standby_percent(struct server *server, const struct routes *routes);
 bool standby_update_manifest(struct server *server, const struct manifest_news *news);
 enum fence_task standby_fence_task(struct server *server);
 void standby_fenced(struct server *server);
-bool standby_manifest_entry(struct server *server, const struct holder *dead, unsigned granule,
+bool standby_manifest_entry(struct server *server, const struct node_process *dead, unsigned granule,
                             struct manifest_entry *out);
-void standby_takes_over(struct server *server, unsigned granule, const struct holder *dead,
+void standby_takes_over(struct server *server, unsigned granule, const struct node_process *dead,
                         enum promotion promotion);
 
 /* The control thread calls these before and after handover_before(). */

@@ -12,7 +12,7 @@ enum { FEEDS = 2, COOLDOWNS = 8 };
 
 /* A node that has failed as a standby, and is not chosen again for a while. */
 struct cooldown {
-    struct holder node;
+    struct node_process node;
     int64_t until_ms;
     unsigned refusals; /* in a row, for lack of room */
 };
@@ -53,7 +53,7 @@ struct standby {
     bool has_quorum;                     /* the same */
     uint64_t recovered_version;          /* of the manifest, when the last recovery ended */
     uint64_t recovered_group;            /* of the journal, at the same moment */
-    uint32_t opened[GRANULES_MAX];       /* the `items` with which this node has last served each granule */
+    uint32_t opened[GRANULES_MAX];       /* the `items_id` with which this node has last served each granule */
     bool has_source[GRANULES_MAX];
     bool is_spoilt[GRANULES_MAX]; /* the standby must not pull from the source */
     unsigned spoilt;              /* how many are */

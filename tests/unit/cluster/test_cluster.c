@@ -95,9 +95,9 @@ static struct address address_of(uint8_t byte)
     return a;
 }
 
-static struct holder holder_of(uint8_t byte, uint64_t boots)
+static struct node_process holder_of(uint8_t byte, uint64_t boots)
 {
-    return (struct holder){id_of(byte), boots};
+    return (struct node_process){id_of(byte), boots};
 }
 
 static void run(struct cluster *c, int64_t us)

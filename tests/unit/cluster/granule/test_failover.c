@@ -474,7 +474,7 @@ static void the_recipient_refuses_a_replica_with_a_lower_fence_count(void **stat
     struct fleet *f = with_transfer(&(unsigned){0}, &transfer);
     unsigned first = fleet_standby_of(f, transfer.donor);
     const struct cluster *recipient = f->nodes[transfer.recipient].cluster;
-    struct holder donor = cluster_self(f->nodes[transfer.donor].cluster);
+    struct node_process donor = cluster_self(f->nodes[transfer.donor].cluster);
 
     (void)state;
     until_recipient_serves(f, transfer);
@@ -484,7 +484,7 @@ static void the_recipient_refuses_a_replica_with_a_lower_fence_count(void **stat
     assert_true(fleet_standby_of(f, transfer.donor) != first);
     fleet_drop_replica(f, transfer.donor);
     crash(f, transfer.donor, false);
-    for (int64_t us = 0; holder_equals(&recipient->granules[transfer.granule].source, &donor);
+    for (int64_t us = 0; process_equals(&recipient->granules[transfer.granule].source, &donor);
          us += FLEET_MS) {
         assert_true(us < 2 * f->options.lease_us);
         fleet_run(f, FLEET_MS);
@@ -540,7 +540,7 @@ static void flush_all_except(struct fleet *f, unsigned absent)
 static bool donors_items_survive(struct fleet *f, unsigned donor, unsigned recipient, enum flush_time flush)
 {
     struct cluster *c = f->nodes[donor].cluster;
-    struct holder process = cluster_self(c);
+    struct node_process process = cluster_self(c);
     unsigned given = 0;
 
     f->lost = 0;

@@ -20,9 +20,9 @@ static uint64_t roll(void)
     return rng ^= rng << 17;
 }
 
-static struct holder holder_of(uint8_t byte, uint64_t boots)
+static struct node_process holder_of(uint8_t byte, uint64_t boots)
 {
-    struct holder h = {.boots = boots};
+    struct node_process h = {.boots = boots};
 
     memset(h.id.bytes, byte, sizeof h.id.bytes);
     return h;
@@ -128,8 +128,8 @@ static void entries_are_read_as_written(void **state)
     for (unsigned i = 0; i < 20; i++) {
         assert_int_equal(holder_message_entry(&m, i, &got), 50 * i + 3);
         assert_true(got.version == sent[i].version);
-        assert_true(holder_equals(&got.holder, &sent[i].holder));
-        assert_true(holder_equals(&got.source, &sent[i].source));
+        assert_true(process_equals(&got.holder, &sent[i].holder));
+        assert_true(process_equals(&got.source, &sent[i].source));
     }
     for (size_t cut = 0; cut < bytes.len; cut++)
         assert_false(holder_message_read((struct slice){bytes.data, cut}, 1024, &m) && m.count == 20 &&

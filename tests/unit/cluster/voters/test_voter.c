@@ -350,11 +350,11 @@ static void items_are_served_again_if_most_vouch(void **state)
 {
     struct serving_lease t = {0};
     struct data_epoch given;
-    uint32_t items;
+    uint32_t items_id;
 
     (void)state;
     serving_lease_begin(&alice, &t);
-    items = t.items_id;
+    items_id = t.items_id;
     for (unsigned s = 0; s < 4; s++)
         hears(&alice, &t, s % 2); /* voter 2 is never asked */
     assert_true(lease_runs(&t) && t.answers[0].vouches && t.answers[1].vouches);
@@ -364,13 +364,13 @@ static void items_are_served_again_if_most_vouch(void **state)
     assert_false(lease_runs(&t)); /* a majority has granted it, but only one of them vouches */
     assert_true(hears(&alice, &t, 1));
     assert_int_equal(t.count, 2);
-    assert_int_equal(t.items_id, items);
+    assert_int_equal(t.items_id, items_id);
     /* If the granule comes back from another node, the data epoch continues, but the items that were kept
      * here are outdated. */
     given = serving_lease_give(&t);
     given.transfers++;
     assert_true(serving_lease_receive(&t, LEASE_ASKS_WITH_ITEMS, &given));
-    assert_int_not_equal(t.items_id, items);
+    assert_int_not_equal(t.items_id, items_id);
 }
 
 /* Voter 2 has granted a later data epoch to Bob. Bob was cut off, so he never served the granule. */
@@ -378,7 +378,7 @@ static void items_are_renamed_to_get_past_a_later_data_epoch(void **state)
 {
     struct serving_lease t = {0}, b = {.highest = data_epoch(6, BOB, 0)};
     struct grant_request other = {0, data_epoch(9, ALICE, 0), true, 0, {0}};
-    uint32_t items;
+    uint32_t items_id;
 
     (void)state;
     serving_lease_begin(&alice, &t);
@@ -389,10 +389,10 @@ static void items_are_renamed_to_get_past_a_later_data_epoch(void **state)
     hears(&alice, &t, 2);
     assert_int_equal(t.answers[2].said, SAID_PASSED);
     assert_int_equal(serving_lease_advice(&alice, &t, now), SERVING_LEASE_RAISE_EPOCH);
-    items = t.items_id;
+    items_id = t.items_id;
     serving_lease_raise_epoch(&alice, &t);
     assert_int_equal(t.data_epoch.number, 8);
-    assert_true(lease_runs(&t) && t.count == 1 && t.items_id == items);
+    assert_true(lease_runs(&t) && t.count == 1 && t.items_id == items_id);
     assert_int_equal(serving_lease_vouched(&alice, &t, now), 0);
     /* Do not raise the data epoch again before a majority vouches. */
     assert_int_equal(serving_lease_advice(&alice, &t, now), SERVING_LEASE_GO_ON);

@@ -40,7 +40,7 @@ static void a_manifest_arrives_with_all_its_fields(void **state)
     sent.granules[LAST] = (struct manifest_entry){.data_epoch = {UINT64_C(1) << 40, UINT64_MAX, 70000},
                                                   .source = {{{5, 6}}, 7},
                                                   .recipient = {{{8, 9}}, 10},
-                                                  .items = 11,
+                                                  .items_id = 11,
                                                   .has_items = true};
     manifest_put(&out, &sent, true, FEED_KNOWS_FLUSHES);
     assert_int_equal(out.len, MANIFEST_HEAD + 2 * MANIFEST_ENTRY);
@@ -49,9 +49,9 @@ static void a_manifest_arrives_with_all_its_fields(void **state)
     assert_true(got.fence_count == 3 && got.host == sent.host);
     assert_true(b->data_epoch.number == UINT64_C(1) << 40 && b->data_epoch.founder == UINT64_MAX &&
                 b->data_epoch.transfers == 70000);
-    assert_true(holder_equals(&b->source, &sent.granules[LAST].source));
-    assert_true(holder_equals(&b->recipient, &sent.granules[LAST].recipient));
-    assert_true(b->has_items && b->is_second && b->fence_count == 3 && b->items == 0);
+    assert_true(process_equals(&b->source, &sent.granules[LAST].source));
+    assert_true(process_equals(&b->recipient, &sent.granules[LAST].recipient));
+    assert_true(b->has_items && b->is_second && b->fence_count == 3 && b->items_id == 0);
     assert_true(got.granules[0].data_epoch.number == 1 && !got.granules[0].has_items);
     assert_true(got.granules[1].data_epoch.number == 0 && !got.granules[1].has_items);
 }
