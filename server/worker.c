@@ -21,7 +21,7 @@
 #include "server/journal/core/journal.h"
 #include "server/nodes/handover/handover.h"
 #include "server/nodes/handover/joint/joint.h"
-#include "server/nodes/handover/last_report.h"
+#include "server/nodes/handover/watermark.h"
 #include "server/nodes/handover/move.h"
 #include "server/save/saved.h"
 #include "server/nodes/inbound/inbound.h"
@@ -350,7 +350,7 @@ static void worker_tick(struct worker *w)
         rule_news_tick(w);
         count_news_tick(w);
         handover_tick(w);
-        last_report_tick(w);
+        watermark_tick(w);
         joint_tick(w);
         standby_tick(w);
         if (w->links != NULL)

@@ -267,7 +267,7 @@ void aof_tick(struct aof *a)
 
     if (!option_live(&a->server->options, appendonly))
         return;
-    ahead_ms = aof_note_ahead_ms();
+    ahead_ms = aof_writer_ahead_ms();
     LOCKED(&a->lock);
     a->kept_bytes = kept_bytes(a);
     if (a->kept_bytes > a->kept_bytes_peak)

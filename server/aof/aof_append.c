@@ -24,11 +24,11 @@ static bool is_lazy(const struct aof *a)
 /* The note is synced, because it must be there after a power cut. */
 bool aof_file_note(const struct aof *a, struct aof_file *f)
 {
-    uint8_t bytes[AOF_NOTE_BYTES];
+    uint8_t bytes[AOF_WRITER_INFO_BYTES];
 
-    f->note = aof_note_now(a->process, is_lazy(a));
+    f->note = aof_writer_info_now(a->process, is_lazy(a));
     f->note.last_loss_us = last_loss_settle(&a->server->last_loss, (uint64_t)clock_now_us());
-    aof_note_put(&f->note, bytes);
+    aof_writer_info_put(&f->note, bytes);
     return frame_writer_append(&f->writer, FILE_FRAME_OPENED, &(struct iovec){bytes, sizeof bytes}, 1) &&
            (f->writer.beside != NULL || frame_writer_sync(&f->writer));
 }
@@ -199,7 +199,7 @@ static bool renew_note(struct aof *a)
 {
     int error;
 
-    if (a->file.note.is_lazy == is_lazy(a) && a->file.note.ahead_ms == aof_note_ahead_ms())
+    if (a->file.note.is_lazy == is_lazy(a) && a->file.note.ahead_ms == aof_writer_ahead_ms())
         return true;
     pthread_mutex_lock(&a->lock);
     begin_sync(a);

@@ -9,7 +9,7 @@
 #define CORRAL_AOF_INSIDE_H
 
 #include "server/aof/aof.h"
-#include "server/aof/aof_note.h"
+#include "server/aof/aof_writer_info.h"
 #include "server/core/state.h"
 #include "server/journal/core/journal.h"
 
@@ -17,7 +17,7 @@ struct aof_file {
     struct frame_writer writer;
     struct journal_reader *reader;
     uint64_t last;               /* the last group that was written */
-    struct aof_writer_note note; /* its last one */
+    struct aof_writer_info note; /* its last one */
 };
 
 enum compaction {
@@ -52,7 +52,7 @@ struct aof {
     bool is_tight;               /* the disk will soon have no room for a new file */
     /* The memory of the kept keys: now, at most since the file was new, and as the lock file says. */
     uint64_t kept_bytes, kept_bytes_peak, kept_bytes_told;
-    int64_t ahead_ms; /* aof_note_ahead_ms() at the last tick */
+    int64_t ahead_ms; /* aof_writer_ahead_ms() at the last tick */
 
     int fd;          /* of `file`; -1: there is none that can be used */
     bool is_syncing; /* only one thread syncs at a time, because only one would get an error */
@@ -99,7 +99,7 @@ void aof_wake_clients(struct aof *aof);
 
 void *aof_run_appender(void *aof);
 void *aof_run_keeper(void *aof);
-/* Appends a struct aof_writer_note. */
+/* Appends a struct aof_writer_info. */
 bool aof_file_note(const struct aof *aof, struct aof_file *file);
 /* Appends a frame of records. Returns false on failure, with the reason in errno. */
 bool aof_file_append(struct aof *aof, struct aof_file *file, const struct journal_frame *frame);

@@ -12,7 +12,7 @@ uint32_t zadd_flags(uint32_t flags, const struct request *rq);
 uint32_t client_flags(uint32_t flags, const struct request *rq);
 struct key_words corral_keys(const struct request *rq);
 /* MONITOR shows the command that CORRAL TRACE executes, so it does not show CORRAL TRACE itself. Other nodes
- * may send CORRAL FOLLOWED name OTHERS (handover/last_report.h). */
+ * may send CORRAL FOLLOWED name OTHERS (handover/watermark.h). */
 uint32_t corral_flags(uint32_t flags, const struct request *rq);
 
 /* SCRIPT KILL must work while the server executes nothing else. */

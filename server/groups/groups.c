@@ -15,7 +15,7 @@
 #include "server/base/process/wrap.h"
 #include "server/groups/begun.h"
 #include "server/groups/drop_times.h"
-#include "server/groups/noted.h"
+#include "server/groups/drop_table.h"
 
 enum {
     FORGOTTEN_AT_ONCE = 256, /* readers may have to wait meanwhile */
@@ -26,7 +26,7 @@ struct groups {
     _Atomic uint64_t version; /* odd while the table changes */
     _Atomic uint64_t settled; /* number of settled drops. Written under the lock */
     uint64_t seed;
-    struct noted_table table;
+    struct drop_table table;
     /* The lock protects the following fields. A thread that needs several locks takes this one last. */
     pthread_mutex_t lock;
     _Atomic uint64_t last_number; /* written under the lock */
@@ -54,7 +54,7 @@ struct groups *groups_new(uint64_t seed)
     g->limit = GROUPS_PER_DROP_MAX;
     g->last_number = wrap_start(32); /* herd protection stores the lower half */
     pthread_mutex_init(&g->lock, NULL);
-    if (!noted_init(&g->table))
+    if (!drop_table_init(&g->table))
         groups_free(&g);
     return g;
 }
@@ -68,7 +68,7 @@ void groups_free(struct groups **groups)
         return;
     while (g->begun.oldest != NULL)
         begun_remove(&g->begun, g->begun.oldest);
-    noted_destroy(&g->table);
+    drop_table_destroy(&g->table);
     pthread_mutex_destroy(&g->lock);
     free(g);
 }
@@ -88,7 +88,7 @@ uint32_t groups_limit(const struct groups *g)
 
 uint64_t groups_bytes(const struct groups *g)
 {
-    return noted_bytes(&g->table);
+    return drop_table_bytes(&g->table);
 }
 
 /* ---- looking ---- */
@@ -117,7 +117,7 @@ struct fate {
 
 static void look_at(const struct groups *g, uint64_t name, struct fate *fate)
 {
-    const struct noted *n = noted_find(&g->table, name);
+    const struct drop_note *n = drop_table_find(&g->table, name);
     uint64_t number, settled;
     int64_t until;
 
@@ -140,7 +140,7 @@ static uint8_t last_byte(const uint8_t *prefix, size_t len)
 
 static struct fate look_once(const struct groups *g, const struct grouped *item, uint64_t since)
 {
-    const struct noted_length *l = g->table.lengths, *end = l + LOAD(g->table.lengths_len);
+    const struct drop_length *l = g->table.lengths, *end = l + LOAD(g->table.lengths_len);
     struct fate fate = {.since = since, .stale_until_ms = INT64_MAX};
     uint64_t tag;
 
@@ -236,7 +236,7 @@ static bool is_nearly_full(uint32_t len, uint32_t limit)
 
 static void end_change(struct groups *g)
 {
-    const struct noted_table *t = &g->table;
+    const struct drop_table *t = &g->table;
 
     atomic_store_explicit(&g->version, LOAD(g->version) + 1, memory_order_release);
     STORE(g->wants_room, is_nearly_full(t->lists[false].len, limit_of(g, false)) ||
@@ -244,13 +244,13 @@ static void end_change(struct groups *g)
                              is_nearly_full(LOAD(t->lengths_len), GROUPS_LENGTHS_NOTED));
 }
 
-static struct noted_key key_of(const struct groups *g, const struct group_drop *drop, unsigned i)
+static struct drop_key key_of(const struct groups *g, const struct group_drop *drop, unsigned i)
 {
     struct slice name = drop->names[i];
 
     if (drop->kind == GROUP_TAG)
-        return (struct noted_key){name_of_tag(g, drop->db, group_tag(name)), NOTED_TAG};
-    return (struct noted_key){name_of(g, drop->db, name.data, (uint32_t)name.len), (uint32_t)name.len};
+        return (struct drop_key){name_of_tag(g, drop->db, group_tag(name)), DROP_KEY_TAG};
+    return (struct drop_key){name_of(g, drop->db, name.data, (uint32_t)name.len), (uint32_t)name.len};
 }
 
 /* The different lengths of the prefixes of one drop. */
@@ -284,28 +284,28 @@ bool groups_fit_at_all(enum group_kind kind, const struct slice *names, unsigned
 /* Returns true if there is room for all groups of this drop. */
 static bool make_room(struct groups *g, const struct group_drop *drop)
 {
-    struct noted_table *t = &g->table;
+    struct drop_table *t = &g->table;
     struct lengths lengths = {0};
     uint32_t more = 0;
 
     for (unsigned i = 0; i < drop->len; i++) {
-        struct noted_key key = key_of(g, drop, i);
+        struct drop_key key = key_of(g, drop, i);
 
-        more += noted_find(t, key.name) == NULL;
-        if (key.len != NOTED_TAG && !noted_has_length(t, key.len) && !add_length(&lengths, key.len))
+        more += drop_table_find(t, key.name) == NULL;
+        if (key.len != DROP_KEY_TAG && !drop_table_has_length(t, key.len) && !add_length(&lengths, key.len))
             return false;
     }
     if (more > 0 && t->lists[drop->is_hidden].len + more > limit_of(g, drop->is_hidden))
         return false;
     if (drop->begun_by != 0 && g->begun.names + drop->len > groups_limit(g))
         return false;
-    return LOAD(t->lengths_len) + lengths.len <= GROUPS_LENGTHS_NOTED && noted_reserve(t, more);
+    return LOAD(t->lengths_len) + lengths.len <= GROUPS_LENGTHS_NOTED && drop_table_reserve(t, more);
 }
 
 /* Computes until when readers may get stale values of this group. If there are still stale values from an
  * earlier drop, their time does not become longer, and the values of the new drop end at the same time.
  * So no value is available for longer than requested. */
-static void keep_stale(struct noted *n, const struct group_drop *drop)
+static void keep_stale(struct drop_note *n, const struct group_drop *drop)
 {
     if (drop->stale_ms == 0) {
         STORE(n->stale_until_ms, 0);
@@ -325,8 +325,8 @@ static void keep_until(uint32_t *keep_s, instant until)
 static void note(struct groups *g, const struct group_drop *drop, unsigned i, struct begun_drop *begun)
 {
     struct slice name = drop->names[i];
-    struct noted *n =
-        noted_touch(&g->table, key_of(g, drop, i), last_byte(name.data, name.len), drop->is_hidden);
+    struct drop_note *n =
+        drop_table_touch(&g->table, key_of(g, drop, i), last_byte(name.data, name.len), drop->is_hidden);
     uint64_t settled = LOAD(n->settled);
 
     keep_stale(n, drop);
@@ -335,8 +335,8 @@ static void note(struct groups *g, const struct group_drop *drop, unsigned i, st
     STORE(n->number, LOAD(g->last_number));
     if (begun != NULL) {
         begun->names[i] = LOAD(n->name);
-        STORE(n->settled, (settled & NOTED_OPEN ? settled : NOTED_OPEN) + 1);
-    } else if (!(settled & NOTED_OPEN)) {
+        STORE(n->settled, (settled & DROP_NOTE_OPEN ? settled : DROP_NOTE_OPEN) + 1);
+    } else if (!(settled & DROP_NOTE_OPEN)) {
         STORE(n->settled, LOAD(g->settled));
     }
 }
@@ -367,10 +367,10 @@ static void settle(struct groups *g, struct begun_drop *drop)
     uint64_t settled = LOAD(g->settled) + 1;
 
     for (unsigned i = 0; i < drop->len; i++) {
-        struct noted *n = noted_find(&g->table, drop->names[i]);
+        struct drop_note *n = drop_table_find(&g->table, drop->names[i]);
 
-        CHECK(n != NULL && LOAD(n->settled) > NOTED_OPEN);
-        STORE(n->settled, LOAD(n->settled) == NOTED_OPEN + 1 ? settled : LOAD(n->settled) - 1);
+        CHECK(n != NULL && LOAD(n->settled) > DROP_NOTE_OPEN);
+        STORE(n->settled, LOAD(n->settled) == DROP_NOTE_OPEN + 1 ? settled : LOAD(n->settled) - 1);
     }
     begun_remove(&g->begun, drop);
     atomic_store_explicit(&g->settled, settled, memory_order_release);
@@ -433,7 +433,7 @@ static void settle_overdue(struct groups *g, struct forgetting *f)
 }
 
 /* Removes the notes that are not needed any more. Returns the one at which it has given up, or NULL. */
-static struct noted *forget_from(struct groups *g, struct noted *n, struct forgetting *f)
+static struct drop_note *forget_from(struct groups *g, struct drop_note *n, struct forgetting *f)
 {
     bool changes = false;
 
@@ -442,15 +442,15 @@ static struct noted *forget_from(struct groups *g, struct noted *n, struct forge
         bool has_stale = f->swept.spared_until.ms != 0 && LOAD(n->stale_until_ms) >= f->swept.spared_until.ms;
         bool is_swept = LOAD(n->number) <= f->swept.number;
 
-        if (is_swept && !(LOAD(n->settled) & NOTED_OPEN) && !has_stale &&
+        if (is_swept && !(LOAD(n->settled) & DROP_NOTE_OPEN) && !has_stale &&
             !must_keep(g, keep, keep_if_room, f->now)) {
             if (!changes)
                 begin_change(g);
             changes = true;
-            n = noted_remove(&g->table, n);
+            n = drop_table_remove(&g->table, n);
             f->done++;
         } else {
-            n = is_swept && is_kept_long(keep, keep_if_room, f->now) ? noted_newer(&g->table, n) : NULL;
+            n = is_swept && is_kept_long(keep, keep_if_room, f->now) ? drop_table_newer(&g->table, n) : NULL;
             skipped++;
         }
     }
@@ -462,11 +462,11 @@ static struct noted *forget_from(struct groups *g, struct noted *n, struct forge
 static void forget_notes(struct groups *g, bool is_hidden, struct forgetting *f)
 {
     struct cursor *cursor = &g->cursors[is_hidden];
-    struct noted *n = forget_from(g, noted_oldest(&g->table, is_hidden), f), *at;
+    struct drop_note *n = forget_from(g, drop_table_oldest(&g->table, is_hidden), f), *at;
 
     if (n == NULL || f->done >= FORGOTTEN_AT_ONCE)
         return;
-    at = noted_find(&g->table, cursor->name);
+    at = drop_table_find(&g->table, cursor->name);
     n = forget_from(g, at != NULL && LOAD(at->number) == cursor->number ? at : n, f);
     *cursor = n != NULL ? (struct cursor){LOAD(n->name), LOAD(n->number)} : (struct cursor){0};
 }
@@ -487,11 +487,11 @@ void groups_check(struct groups *g)
     uint64_t open = 0;
     LOCKED(&g->lock);
 
-    noted_check(&g->table);
+    drop_table_check(&g->table);
     for (uint32_t at = 1; at <= LOAD(g->table.len); at++) {
         uint64_t settled = LOAD(g->table.notes[at].settled);
 
-        open += settled & NOTED_OPEN ? settled - NOTED_OPEN : 0;
+        open += settled & DROP_NOTE_OPEN ? settled - DROP_NOTE_OPEN : 0;
     }
     CHECK(open == g->begun.names);
 }

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "server/aof/aof.h"
-#include "server/aof/aof_note.h"
+#include "server/aof/aof_writer_info.h"
 #include "server/base/check.h"
 #include "server/base/disk/set_aside.h"
 #include "server/base/process/file_beside.h"
@@ -88,7 +88,7 @@ struct loading {
     struct server *server;
     struct frame_reader file;
     struct replay_report report;
-    struct aof_writer_note note; /* the last one */
+    struct aof_writer_info note; /* the last one */
     bool is_closed;
     int fd; /* of the file, or -1 */
     bool has_started, has_refused;
@@ -172,7 +172,7 @@ static bool read_frames(struct loading *l, struct replay *replay, struct file_cl
     while (status == FRAME_FILE_OK && (status = frame_reader_next(&l->file, &frame)) == FRAME_FILE_OK) {
         l->is_closed = frame.kind == FILE_FRAME_CLOSED;
         if (frame.kind == FILE_FRAME_OPENED)
-            (void)aof_note_take(frame.bytes, &l->note);
+            (void)aof_writer_info_take(frame.bytes, &l->note);
         file_clocks_apply(clocks, l->file.at, replay);
         if (frame.kind == FILE_FRAME_RECORDS && (applied = replay_frame(replay, frame.bytes)) != REPLAY_OK)
             return refuse_records(l, applied);

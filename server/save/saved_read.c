@@ -18,7 +18,7 @@
 #include "server/command/databases.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/handover/handover.h"
-#include "server/nodes/handover/last_report.h"
+#include "server/nodes/handover/watermark.h"
 #include "server/nodes/handover/wire_item.h"
 #include "server/nodes/loss/losses.h"
 #include "server/save/saved_chunks.h"
@@ -190,7 +190,7 @@ static void *read_chunks(void *arg)
         if (valid && chunk.kind == SAVED_LIBRARIES)
             saved_take_libraries(r->server, text);
         else if (valid && chunk.kind == SAVED_REPORTS)
-            last_report_take(r->server, text, since(clock_items(), r->written));
+            watermark_take(r->server, text, since(clock_items(), r->written));
         else if (valid && chunk.kind == SAVED_LAST_LOSS)
             take_last_loss(r->server, text);
         else if (valid)

@@ -22,7 +22,7 @@
 #include "server/collection/hashed.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/handover/handover.h"
-#include "server/nodes/handover/last_report.h"
+#include "server/nodes/handover/watermark.h"
 #include "server/nodes/handover/wire_item.h"
 #include "server/save/saved.h"
 #include "server/store/eviction/keep_watch.h"
@@ -486,7 +486,7 @@ static bool write_to(struct writing *w, const char *path)
             save_text(w, SAVED_LIBRARIES, saved_put_libraries);
             save_text(w, SAVED_LAST_LOSS, put_last_loss);
         }
-        save_text(w, SAVED_REPORTS, last_report_put);
+        save_text(w, SAVED_REPORTS, watermark_put);
         save_items(w);
     }
     end(w, beside, path);

@@ -28,7 +28,7 @@
  *   8  how many bytes of the file were synced when this frame was written
  *   8  XXH3 of the contents
  *
- * FILE_FRAME_OPENED has a struct aof_writer_note (aof/aof_note.h). FILE_FRAME_CLOSED has no contents.
+ * FILE_FRAME_OPENED has a struct aof_writer_info (aof/aof_writer_info.h). FILE_FRAME_CLOSED has no contents.
  *
  * Frames cannot show that the end of the file was cut off. So the first frame may be a *mark*, which is
  * overwritten as the file grows. It has 8 bytes: a size that was synced. Its kind is FILE_FRAME_OPENED,

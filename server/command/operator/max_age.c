@@ -151,7 +151,7 @@ static void reply_answer(struct exec *x, const struct follow_answer *answer)
     reply_text(x, answer->by);
 }
 
-/* Another node has just started, and asks what this one knows (handover/last_report.h). */
+/* Another node has just started, and asks what this one knows (handover/watermark.h). */
 static bool is_asked(const struct exec *x, const struct request *rq)
 {
     return x->asked != NULL && (x->asked->header.flags & PEER_LOCAL) && rq->argc == 4 &&

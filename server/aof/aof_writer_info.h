@@ -1,4 +1,4 @@
-/* aof_note.h - what a process says about itself in the journal's file, in a FILE_FRAME_OPENED.
+/* aof_writer_info.h - the note in which a writer of the journal describes itself (FILE_FRAME_OPENED).
  *
  * The process writes a note before it appends, when appendfsync changes, when the wall clock is set, and when
  * it stops. A new file has its first note behind the frames of the compaction.
@@ -11,13 +11,13 @@
  *   36  the boot id. Version 0.2.0 ends here
  *   8   each: `process`, `now_ms`, `up_ms` and `ahead_ms`, little-endian. Version 0.3.0 ends here
  *   8   `last_loss_us` */
-#ifndef CORRAL_AOF_NOTE_H
-#define CORRAL_AOF_NOTE_H
+#ifndef CORRAL_AOF_WRITER_INFO_H
+#define CORRAL_AOF_WRITER_INFO_H
 
 #include "protocol/bytes.h"
 #include "server/base/machine.h"
 
-struct aof_writer_note {
+struct aof_writer_info {
     bool is_lazy; /* it has committed groups before they were synced */
     char boot[MACHINE_BOOT_ID];
     bool has_clock;        /* the other fields are known */
@@ -27,17 +27,17 @@ struct aof_writer_note {
     int64_t ahead_ms;      /* how far Unix time is ahead of `now_ms` */
     uint64_t last_loss_us; /* core/stats/last_loss.h */
 };
-enum { AOF_NOTE_BYTES = 1 + MACHINE_BOOT_ID + 5 * 8 };
+enum { AOF_WRITER_INFO_BYTES = 1 + MACHINE_BOOT_ID + 5 * 8 };
 
 /* Returns the note of this process. */
-struct aof_writer_note aof_note_now(uint64_t process, bool is_lazy);
+struct aof_writer_info aof_writer_info_now(uint64_t process, bool is_lazy);
 /* Returns the `ahead_ms` that such a note would have. */
-int64_t aof_note_ahead_ms(void);
-void aof_note_put(const struct aof_writer_note *note, uint8_t bytes[AOF_NOTE_BYTES]);
+int64_t aof_writer_ahead_ms(void);
+void aof_writer_info_put(const struct aof_writer_info *note, uint8_t bytes[AOF_WRITER_INFO_BYTES]);
 /* Returns false if these bytes are no note. */
-bool aof_note_take(struct slice bytes, struct aof_writer_note *note);
+bool aof_writer_info_take(struct slice bytes, struct aof_writer_info *note);
 /* Returns what must be added to the times of one writer to get those of the next. A writer without
  * `has_clock` has Unix times. */
-int64_t aof_note_shift_ms(const struct aof_writer_note *earlier, const struct aof_writer_note *later);
+int64_t aof_writer_shift_ms(const struct aof_writer_info *earlier, const struct aof_writer_info *later);
 
 #endif

@@ -1,4 +1,4 @@
-#include "server/aof/aof_note.h"
+#include "server/aof/aof_writer_info.h"
 
 #include <stdlib.h>
 #include <time.h>
@@ -12,20 +12,20 @@ enum {
 };
 #define TIME_MAX (INT64_C(1) << 50) /* so that sums cannot overflow */
 
-int64_t aof_note_ahead_ms(void)
+int64_t aof_writer_ahead_ms(void)
 {
     instant now = clock_items();
 
     return since(clock_to_unix(now), now).ms;
 }
 
-struct aof_writer_note aof_note_now(uint64_t process, bool is_lazy)
+struct aof_writer_info aof_writer_info_now(uint64_t process, bool is_lazy)
 {
-    struct aof_writer_note note = {.is_lazy = is_lazy, .has_clock = true, .process = process};
+    struct aof_writer_info note = {.is_lazy = is_lazy, .has_clock = true, .process = process};
     struct timespec up;
 
     machine_boot_id(note.boot);
-    note.ahead_ms = aof_note_ahead_ms();
+    note.ahead_ms = aof_writer_ahead_ms();
     /* If the thread is paused between two readings, they are of no use. */
     do {
         note.now_ms = clock_items().ms;
@@ -35,7 +35,7 @@ struct aof_writer_note aof_note_now(uint64_t process, bool is_lazy)
     return note;
 }
 
-void aof_note_put(const struct aof_writer_note *note, uint8_t bytes[AOF_NOTE_BYTES])
+void aof_writer_info_put(const struct aof_writer_info *note, uint8_t bytes[AOF_WRITER_INFO_BYTES])
 {
     uint8_t *at = bytes + CLOCK_AT;
 
@@ -54,13 +54,13 @@ static bool take_time(const uint8_t *at, int64_t *ms)
     return *ms > -TIME_MAX && *ms < TIME_MAX;
 }
 
-bool aof_note_take(struct slice bytes, struct aof_writer_note *note)
+bool aof_writer_info_take(struct slice bytes, struct aof_writer_info *note)
 {
     const uint8_t *at;
 
     if (bytes.len < CLOCK_AT)
         return false;
-    *note = (struct aof_writer_note){.is_lazy = bytes.data[0] != 0};
+    *note = (struct aof_writer_info){.is_lazy = bytes.data[0] != 0};
     memcpy(note->boot, bytes.data + 1, sizeof note->boot);
     if (bytes.len < LAST_LOSS_AT)
         return true;
@@ -68,18 +68,18 @@ bool aof_note_take(struct slice bytes, struct aof_writer_note *note)
     note->process = number_get(at, 8);
     note->has_clock = take_time(at + 8, &note->now_ms) && take_time(at + 16, &note->up_ms) &&
                       take_time(at + 24, &note->ahead_ms);
-    if (bytes.len >= AOF_NOTE_BYTES)
+    if (bytes.len >= AOF_WRITER_INFO_BYTES)
         note->last_loss_us = number_get(bytes.data + LAST_LOSS_AT, 8);
     return true;
 }
 
-static bool is_same_boot(const struct aof_writer_note *earlier, const struct aof_writer_note *later)
+static bool is_same_boot(const struct aof_writer_info *earlier, const struct aof_writer_info *later)
 {
     return later->boot[0] != '\0' && memcmp(earlier->boot, later->boot, sizeof later->boot) == 0 &&
            later->up_ms >= earlier->up_ms;
 }
 
-int64_t aof_note_shift_ms(const struct aof_writer_note *earlier, const struct aof_writer_note *later)
+int64_t aof_writer_shift_ms(const struct aof_writer_info *earlier, const struct aof_writer_info *later)
 {
     int64_t by_wall, by_uptime, without_pause;
 

@@ -1,30 +1,30 @@
-/* noted.h - a hash table of the dropped groups, which threads read without a lock.
+/* drop_table.h - a hash table of the dropped groups, which threads read without a lock.
  *
  * Private to server/groups. Only one thread writes at a time. A thread that reads at the same time may
  * get wrong results, but it always terminates. groups.c makes sure that it then reads again.
  *
  * Each change takes a constant time, because the table grows and shrinks by linear hashing. Its addresses are
  * reserved from the start, and only the notes that exist use memory. */
-#ifndef CORRAL_GROUPS_NOTED_H
-#define CORRAL_GROUPS_NOTED_H
+#ifndef CORRAL_GROUPS_DROP_TABLE_H
+#define CORRAL_GROUPS_DROP_TABLE_H
 
 #include "server/groups/groups.h"
 
 /* While drops of a group are open, `settled` contains this bit and their number. Otherwise, it contains the
  * groups_settled() at which the last one was settled. */
-#define NOTED_OPEN (UINT64_C(1) << 63)
+#define DROP_NOTE_OPEN (UINT64_C(1) << 63)
 
-enum { NOTED_TAG = INT32_MAX };
-struct noted_key {
+enum { DROP_KEY_TAG = INT32_MAX };
+struct drop_key {
     uint64_t name; /* hash of the group */
-    uint32_t len;  /* length of the prefix, or NOTED_TAG for a tag */
+    uint32_t len;  /* length of the prefix, or DROP_KEY_TAG for a tag */
 };
 
 /* Notes refer to each other by their index in the table. 0: none. */
-struct noted {
+struct drop_note {
     _Atomic uint64_t name;
     _Atomic uint64_t number;        /* number of the last drop */
-    _Atomic uint64_t settled;       /* see NOTED_OPEN */
+    _Atomic uint64_t settled;       /* see DROP_NOTE_OPEN */
     _Atomic uint64_t stale_from;    /* items that are newer than this drop and older than the last one */
     _Atomic int64_t stale_until_ms; /* are available as stale values until this time */
     _Atomic uint32_t next;          /* in the same bucket */
@@ -33,10 +33,10 @@ struct noted {
     bool is_hidden : 1;
     uint32_t keep_s, keep_if_room_s; /* see struct group_drop; rounded up to seconds */
 };
-_Static_assert(sizeof(struct noted) == 64, "a note is one cache line");
+_Static_assert(sizeof(struct drop_note) == 64, "a note is one cache line");
 
 /* The noted prefixes of one length. */
-struct noted_length {
+struct drop_length {
     _Atomic uint32_t len;
     uint32_t notes;
     /* One bit for the last byte of each prefix, modulo 64. Most prefixes end with a separator, so a key is
@@ -44,40 +44,40 @@ struct noted_length {
     _Atomic uint64_t last_bytes;
 };
 
-struct noted_table {
-    struct noted *notes; /* from 1 to `len` */
+struct drop_table {
+    struct drop_note *notes; /* from 1 to `len` */
     _Atomic uint32_t *buckets;
     _Atomic uint32_t len, buckets_len, lengths_len;
     _Atomic uint32_t tags;                             /* number of notes that are no prefixes */
-    struct noted_length lengths[GROUPS_LENGTHS_NOTED]; /* shortest first */
+    struct drop_length lengths[GROUPS_LENGTHS_NOTED]; /* shortest first */
     /* Hidden databases have a list of their own, because their notes need not be kept for some time. */
-    struct noted_list {
+    struct drop_list {
         uint32_t oldest, newest, len;
     } lists[2];
     _Atomic uint32_t backed; /* number of notes that have memory */
 };
 
 /* Returns false if there are not enough free addresses. */
-bool noted_init(struct noted_table *table);
-void noted_destroy(struct noted_table *table);
-uint64_t noted_bytes(const struct noted_table *table);
+bool drop_table_init(struct drop_table *table);
+void drop_table_destroy(struct drop_table *table);
+uint64_t drop_table_bytes(const struct drop_table *table);
 
 /* Provides the memory for more notes. Returns false if the system refuses it. */
-bool noted_reserve(struct noted_table *table, uint32_t more);
-bool noted_has_length(const struct noted_table *table, uint32_t len);
+bool drop_table_reserve(struct drop_table *table, uint32_t more);
+bool drop_table_has_length(const struct drop_table *table, uint32_t len);
 /* Returns the note of a group, which is the newest one from now on. A new note has the number 0. There must
  * be room for it and for its length. */
-struct noted *noted_touch(struct noted_table *table, struct noted_key key, uint8_t last_byte, bool is_hidden);
+struct drop_note *drop_table_touch(struct drop_table *table, struct drop_key key, uint8_t last_byte, bool is_hidden);
 /* Returns NULL if the list is empty. */
-struct noted *noted_oldest(const struct noted_table *table, bool is_hidden);
+struct drop_note *drop_table_oldest(const struct drop_table *table, bool is_hidden);
 /* Returns the next note of the same list, or NULL. */
-struct noted *noted_newer(const struct noted_table *table, const struct noted *note);
+struct drop_note *drop_table_newer(const struct drop_table *table, const struct drop_note *note);
 /* This moves another note, so all pointers to notes become invalid. Returns the next note of the same list,
  * or NULL. */
-struct noted *noted_remove(struct noted_table *table, struct noted *note);
-void noted_check(const struct noted_table *table);
+struct drop_note *drop_table_remove(struct drop_table *table, struct drop_note *note);
+void drop_table_check(const struct drop_table *table);
 
 /* Returns NULL if the group is not noted. Needs no lock. */
-struct noted *noted_find(const struct noted_table *table, uint64_t name);
+struct drop_note *drop_table_find(const struct drop_table *table, uint64_t name);
 
 #endif

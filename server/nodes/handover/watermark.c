@@ -1,4 +1,4 @@
-#include "server/nodes/handover/last_report.h"
+#include "server/nodes/handover/watermark.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -84,7 +84,7 @@ static bool knows_others(const struct routes *r)
     return i < r->view->member_count;
 }
 
-void last_report_tick(struct worker *w)
+void watermark_tick(struct worker *w)
 {
     struct followed *f = store_followed(w->server->store);
     const struct routes *r;
@@ -107,7 +107,7 @@ void last_report_tick(struct worker *w)
 /* ---- the save-file ---- */
 
 /* For each limit a line with its name, and the text with which this node answers others. */
-void last_report_put(struct server *server, struct out *out)
+void watermark_put(struct server *server, struct out *out)
 {
     struct followed *f = store_followed(server->store);
     struct followed_stats limits[FOLLOWED_MAX];
@@ -120,7 +120,7 @@ void last_report_put(struct server *server, struct out *out)
     }
 }
 
-void last_report_take(struct server *server, struct slice from, span away)
+void watermark_take(struct server *server, struct slice from, span away)
 {
     struct followed *f = store_followed(server->store);
     instant now = clock_items(), then = {now.ms - away.ms};

@@ -1,4 +1,4 @@
-#include "server/groups/noted.h"
+#include "server/groups/drop_table.h"
 
 #include <stdatomic.h>
 
@@ -17,7 +17,7 @@ enum {
 
 static size_t notes_bytes(uint32_t notes)
 {
-    return notes * sizeof(struct noted);
+    return notes * sizeof(struct drop_note);
 }
 
 static size_t buckets_bytes(uint32_t notes)
@@ -25,7 +25,7 @@ static size_t buckets_bytes(uint32_t notes)
     return (size_t)notes * BUCKETS_PER_NOTE * sizeof(uint32_t);
 }
 
-bool noted_init(struct noted_table *t)
+bool drop_table_init(struct drop_table *t)
 {
     t->notes = pages_map(notes_bytes(NOTES_MAX), PROT_READ);
     t->buckets = pages_map(buckets_bytes(NOTES_MAX), PROT_READ);
@@ -33,13 +33,13 @@ bool noted_init(struct noted_table *t)
     return t->notes != NULL && t->buckets != NULL;
 }
 
-void noted_destroy(struct noted_table *t)
+void drop_table_destroy(struct drop_table *t)
 {
     pages_release(t->notes, notes_bytes(NOTES_MAX));
     pages_release((void *)t->buckets, buckets_bytes(NOTES_MAX));
 }
 
-uint64_t noted_bytes(const struct noted_table *t)
+uint64_t drop_table_bytes(const struct drop_table *t)
 {
     return notes_bytes(LOAD(t->backed)) + buckets_bytes(LOAD(t->backed));
 }
@@ -49,7 +49,7 @@ static uint32_t backing_for(uint32_t notes)
     return (notes / STEP + 1) * STEP;
 }
 
-bool noted_reserve(struct noted_table *t, uint32_t more)
+bool drop_table_reserve(struct drop_table *t, uint32_t more)
 {
     uint32_t wanted = backing_for(LOAD(t->len) + more);
 
@@ -64,7 +64,7 @@ bool noted_reserve(struct noted_table *t, uint32_t more)
 }
 
 /* Readers may still look at these pages, and then find zeros. */
-static void trim(struct noted_table *t)
+static void trim(struct drop_table *t)
 {
     uint32_t backed = LOAD(t->backed), wanted = backing_for(LOAD(t->len));
 
@@ -78,7 +78,7 @@ static void trim(struct noted_table *t)
 /* ---- buckets ---- */
 
 /* This uses the upper half of the name, because a client could choose tags whose lower halves are equal. */
-static _Atomic uint32_t *bucket_of(const struct noted_table *t, uint64_t name)
+static _Atomic uint32_t *bucket_of(const struct drop_table *t, uint64_t name)
 {
     uint32_t len = LOAD(t->buckets_len), mask = UINT32_MAX >> __builtin_clz(len - 1);
     uint32_t at = (uint32_t)(name >> 32) & mask;
@@ -86,7 +86,7 @@ static _Atomic uint32_t *bucket_of(const struct noted_table *t, uint64_t name)
     return &t->buckets[at < len ? at : at & (mask >> 1)];
 }
 
-struct noted *noted_find(const struct noted_table *t, uint64_t name)
+struct drop_note *drop_table_find(const struct drop_table *t, uint64_t name)
 {
     uint32_t at = LOAD(*bucket_of(t, name));
 
@@ -98,7 +98,7 @@ struct noted *noted_find(const struct noted_table *t, uint64_t name)
     return NULL;
 }
 
-static void chain(struct noted_table *t, uint32_t at)
+static void chain(struct drop_table *t, uint32_t at)
 {
     _Atomic uint32_t *bucket = bucket_of(t, LOAD(t->notes[at].name));
 
@@ -107,7 +107,7 @@ static void chain(struct noted_table *t, uint32_t at)
 }
 
 /* Returns the place that refers to the note. */
-static _Atomic uint32_t *link_to(struct noted_table *t, uint32_t at)
+static _Atomic uint32_t *link_to(struct drop_table *t, uint32_t at)
 {
     _Atomic uint32_t *link = bucket_of(t, LOAD(t->notes[at].name));
 
@@ -117,7 +117,7 @@ static _Atomic uint32_t *link_to(struct noted_table *t, uint32_t at)
 }
 
 /* Sets the number of buckets, which affects only the notes of one bucket. */
-static void rehash(struct noted_table *t, uint32_t buckets_len, uint32_t bucket)
+static void rehash(struct drop_table *t, uint32_t buckets_len, uint32_t bucket)
 {
     uint32_t at = LOAD(t->buckets[bucket]);
 
@@ -129,7 +129,7 @@ static void rehash(struct noted_table *t, uint32_t buckets_len, uint32_t bucket)
     }
 }
 
-static void resize(struct noted_table *t)
+static void resize(struct drop_table *t)
 {
     uint32_t wanted = LOAD(t->len) * BUCKETS_PER_NOTE, len = LOAD(t->buckets_len);
 
@@ -142,7 +142,7 @@ static void resize(struct noted_table *t)
 /* ---- lengths ---- */
 
 /* Returns the index at which this length is, or would be. */
-static uint32_t place_of_length(const struct noted_table *t, uint32_t len)
+static uint32_t place_of_length(const struct drop_table *t, uint32_t len)
 {
     uint32_t at = 0;
 
@@ -151,39 +151,39 @@ static uint32_t place_of_length(const struct noted_table *t, uint32_t len)
     return at;
 }
 
-bool noted_has_length(const struct noted_table *t, uint32_t len)
+bool drop_table_has_length(const struct drop_table *t, uint32_t len)
 {
     uint32_t at = place_of_length(t, len);
 
     return at < LOAD(t->lengths_len) && LOAD(t->lengths[at].len) == len;
 }
 
-static void copy_length(struct noted_length *to, const struct noted_length *from)
+static void copy_length(struct drop_length *to, const struct drop_length *from)
 {
     STORE(to->len, LOAD(from->len));
     STORE(to->last_bytes, LOAD(from->last_bytes));
     to->notes = from->notes;
 }
 
-static void add_length(struct noted_table *t, uint32_t len, uint8_t last_byte)
+static void add_length(struct drop_table *t, uint32_t len, uint8_t last_byte)
 {
-    struct noted_length *l = &t->lengths[place_of_length(t, len)];
+    struct drop_length *l = &t->lengths[place_of_length(t, len)];
     uint32_t count = LOAD(t->lengths_len);
 
-    if (!noted_has_length(t, len)) {
+    if (!drop_table_has_length(t, len)) {
         CHECK(count < GROUPS_LENGTHS_NOTED);
-        for (struct noted_length *to = &t->lengths[count]; to > l; to--)
+        for (struct drop_length *to = &t->lengths[count]; to > l; to--)
             copy_length(to, to - 1);
-        copy_length(l, &(struct noted_length){.len = len});
+        copy_length(l, &(struct drop_length){.len = len});
         STORE(t->lengths_len, count + 1);
     }
     l->notes++;
     STORE(l->last_bytes, LOAD(l->last_bytes) | UINT64_C(1) << last_byte % 64);
 }
 
-static void remove_length(struct noted_table *t, uint32_t len)
+static void remove_length(struct drop_table *t, uint32_t len)
 {
-    struct noted_length *l = &t->lengths[place_of_length(t, len)];
+    struct drop_length *l = &t->lengths[place_of_length(t, len)];
     uint32_t count = LOAD(t->lengths_len);
 
     if (--l->notes > 0)
@@ -196,16 +196,16 @@ static void remove_length(struct noted_table *t, uint32_t len)
 /* ---- notes ---- */
 
 /* Sets the references of the two neighbours of a note. */
-static void link_neighbours(struct noted_table *t, const struct noted *n, uint32_t newer, uint32_t older)
+static void link_neighbours(struct drop_table *t, const struct drop_note *n, uint32_t newer, uint32_t older)
 {
-    struct noted_list *list = &t->lists[n->is_hidden];
+    struct drop_list *list = &t->lists[n->is_hidden];
 
     *(n->older != 0 ? &t->notes[n->older].newer : &list->oldest) = newer;
     *(n->newer != 0 ? &t->notes[n->newer].older : &list->newest) = older;
 }
 
 /* Copies all that readers may be looking at, field by field. */
-static void copy_note(struct noted *to, const struct noted *from)
+static void copy_note(struct drop_note *to, const struct drop_note *from)
 {
     STORE(to->name, LOAD(from->name));
     STORE(to->number, LOAD(from->number));
@@ -221,27 +221,27 @@ static void copy_note(struct noted *to, const struct noted *from)
     to->keep_if_room_s = from->keep_if_room_s;
 }
 
-static struct noted *add(struct noted_table *t, struct noted_key key, uint8_t last_byte, bool is_hidden)
+static struct drop_note *add(struct drop_table *t, struct drop_key key, uint8_t last_byte, bool is_hidden)
 {
     uint32_t at = LOAD(t->len) + 1;
 
     CHECK(at < LOAD(t->backed));
     copy_note(&t->notes[at],
-              &(struct noted){.name = key.name, .len = key.len & NOTED_TAG, .is_hidden = is_hidden});
+              &(struct drop_note){.name = key.name, .len = key.len & DROP_KEY_TAG, .is_hidden = is_hidden});
     STORE(t->len, at);
     t->lists[is_hidden].len++;
     chain(t, at);
     resize(t);
-    if (key.len != NOTED_TAG)
+    if (key.len != DROP_KEY_TAG)
         add_length(t, key.len, last_byte);
     else
         STORE(t->tags, LOAD(t->tags) + 1);
     return &t->notes[at];
 }
 
-struct noted *noted_touch(struct noted_table *t, struct noted_key key, uint8_t last_byte, bool is_hidden)
+struct drop_note *drop_table_touch(struct drop_table *t, struct drop_key key, uint8_t last_byte, bool is_hidden)
 {
-    struct noted *n = noted_find(t, key.name);
+    struct drop_note *n = drop_table_find(t, key.name);
 
     if (n != NULL)
         link_neighbours(t, n, n->newer, n->older);
@@ -253,28 +253,28 @@ struct noted *noted_touch(struct noted_table *t, struct noted_key key, uint8_t l
     return n;
 }
 
-struct noted *noted_oldest(const struct noted_table *t, bool is_hidden)
+struct drop_note *drop_table_oldest(const struct drop_table *t, bool is_hidden)
 {
     uint32_t at = t->lists[is_hidden].oldest;
 
     return at != 0 ? &t->notes[at] : NULL;
 }
 
-struct noted *noted_newer(const struct noted_table *t, const struct noted *n)
+struct drop_note *drop_table_newer(const struct drop_table *t, const struct drop_note *n)
 {
     return n->newer != 0 ? &t->notes[n->newer] : NULL;
 }
 
 /* The last note fills the gap, so that the memory behind it can be returned. */
-struct noted *noted_remove(struct noted_table *t, struct noted *n)
+struct drop_note *drop_table_remove(struct drop_table *t, struct drop_note *n)
 {
     uint32_t at = (uint32_t)(n - t->notes), last = LOAD(t->len);
-    struct noted *newer = n->newer == last ? n : noted_newer(t, n);
+    struct drop_note *newer = n->newer == last ? n : drop_table_newer(t, n);
 
     STORE(*link_to(t, at), LOAD(n->next));
     link_neighbours(t, n, n->newer, n->older);
     t->lists[n->is_hidden].len--;
-    if (n->len != NOTED_TAG)
+    if (n->len != DROP_KEY_TAG)
         remove_length(t, n->len);
     else
         STORE(t->tags, LOAD(t->tags) - 1);
@@ -289,20 +289,20 @@ struct noted *noted_remove(struct noted_table *t, struct noted *n)
     return newer;
 }
 
-void noted_check(const struct noted_table *t)
+void drop_table_check(const struct drop_table *t)
 {
     uint32_t prefixes = 0;
 
-    for (const struct noted_list *list = t->lists; list < t->lists + 2; list++) {
+    for (const struct drop_list *list = t->lists; list < t->lists + 2; list++) {
         uint32_t len = 0, older = 0;
 
         for (uint32_t at = list->oldest; at != 0; older = at, at = t->notes[at].newer, len++) {
-            const struct noted *n = &t->notes[at];
+            const struct drop_note *n = &t->notes[at];
 
-            CHECK(n->older == older && noted_find(t, LOAD(n->name)) == n);
+            CHECK(n->older == older && drop_table_find(t, LOAD(n->name)) == n);
             CHECK(older == 0 || LOAD(t->notes[older].number) <= LOAD(n->number));
-            CHECK(n->len == NOTED_TAG || noted_has_length(t, n->len));
-            prefixes += n->len != NOTED_TAG;
+            CHECK(n->len == DROP_KEY_TAG || drop_table_has_length(t, n->len));
+            prefixes += n->len != DROP_KEY_TAG;
         }
         CHECK(len == list->len && older == list->newest);
     }

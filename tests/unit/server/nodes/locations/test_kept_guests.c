@@ -1,4 +1,4 @@
-/* test_noted.c - with the option standby, a home never gives up a kept key that is away, and the joint node
+/* test_kept_guests.c - with the option standby, a home never gives up a kept key that is away, and the joint node
  * serves such a guest only while it is the host. */
 #include <setjmp.h>
 #include <stdarg.h>
