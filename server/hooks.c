@@ -259,7 +259,7 @@ static enum departure departure(struct server *server)
     return items > replicas ? items : replicas;
 }
 
-static void strays_followed(struct server *server)
+static void old_routes_released(struct server *server)
 {
     herd_flushed(server, CHANGES_ALL_DATABASES);
     lost_all_slots(server);
@@ -297,7 +297,7 @@ const struct hooks hooks = {
     .is_replicated = standby_replicates,
     .bring_copy = standby_bring,
     .retain_copy = standby_retain,
-    .spoils_source = standby_spoils_source,
+    .mark_source_stale = standby_mark_source_stale,
     .on_no_room = standby_on_no_room,
     .on_missing_note = standby_on_missing_note,
     .update_manifest = standby_update_manifest,
@@ -328,7 +328,7 @@ const struct hooks hooks = {
     .joint_node = joint_node,
     .joint_ready = joint_ready,
     .joint_is_out_of_reach = joint_is_out_of_reach,
-    .joint_doubt = joint_doubt,
+    .joint_recheck = joint_recheck,
     .keys_are_still_here = joint_still_here,
     .has_become_late = inbound_has_become_late,
     .fetches_key = joint_fetches,
@@ -338,7 +338,7 @@ const struct hooks hooks = {
     .may_be_served = joint_serves,
     .before_routes = before_routes,
     .after_routes = after_routes,
-    .strays_followed = strays_followed,
+    .old_routes_released = old_routes_released,
     .may_go = may_go,
     .sweep = handover_sweep,
     .departure = departure,

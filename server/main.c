@@ -13,7 +13,7 @@
 #include "server/base/process/secret_file.h"
 #include "server/base/process/start_again.h"
 #include "server/base/process/standard_streams.h"
-#include "server/options/options_doubts.h"
+#include "server/options/options_warnings.h"
 #include "server/check_config.h"
 #include "server/journal/aof_load.h"
 #include "server/server.h"
@@ -86,7 +86,7 @@ static bool prepare(struct options *o, bool serves, char *err, size_t err_len)
         secret_file_look(o->file);
     options_log_redis(o);
     working_dir_inspect(o);
-    options_log_doubts(o, NULL);
+    options_log_warnings(o, NULL);
     return true;
 }
 

@@ -219,7 +219,7 @@ static void close_idle(struct worker *w)
 
 /* Frees the memory of expired fields in hashes that have not expired themselves. No session counts as the
  * author of these changes. */
-static void tend_hashes(struct worker *w)
+static void free_expired_fields(struct worker *w)
 {
     struct session *session = w->exec.session;
     struct overdue *name = store_next_overdue(w->exec.store, w->index);
@@ -246,7 +246,7 @@ static void tick_store(struct worker *w, unsigned budget_us)
 
     store_local_tick(w->exec.local, w->now);
     w->store_busy = store_tick(w->exec.store, w->index, w->now, budget_us);
-    tend_hashes(w);
+    free_expired_fields(w);
     slow_requests_upkeep(w->server->slow_requests, clock_now(),
                          ticks_to_ns(ticks_between(began, ticks_now())));
 }

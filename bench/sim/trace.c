@@ -298,7 +298,7 @@ static void note_facts(struct sim_trace *t, const struct recording_facts *facts)
 
 static bool has_plausible_keys(const struct sim_trace *t, const struct reader *r, const char *path)
 {
-    if (!reader_doubts_key(r) || t->requests < DOUBTFUL_KEYS_MIN ||
+    if (!reader_is_key_uncertain(r) || t->requests < UNCERTAIN_KEYS_MIN ||
         t->unique < t->requests - t->requests / 200)
         return true;
     fprintf(stderr, "corral-sim: %s: hardly any key comes twice, so %s\n", LOG_STRING(path),

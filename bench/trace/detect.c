@@ -6,7 +6,7 @@
  * 3. Otherwise, the first line decides, unless the lines below it agree on another format.
  * 4. The result shows each guess. If the data speaks against a guess, the file is refused. */
 #include "bench/trace/container.h"
-#include "bench/trace/doubt.h"
+#include "bench/trace/check_guess.h"
 #include "bench/trace/file_name.h"
 #include "bench/trace/glance.h"
 #include "bench/trace/json.h"
@@ -295,7 +295,7 @@ static bool is_long_json(const struct glance *g, unsigned i)
 static bool check_guess(struct reader *r)
 {
     bool is_tr = r->format == FORMAT_TR;
-    const char *doubt;
+    const char *objection;
     char text[256];
 
     if (file_has_extension(r->path, is_tr ? ".tr" : ".lis"))
@@ -304,12 +304,12 @@ static bool check_guess(struct reader *r)
         is_tr
             ? "Guessed the columns time,key,size (see --columns)."
             : "Guessed that column 1 is the first block, and column 2 the number of blocks (see --columns).";
-    if ((doubt = doubt_columns(r)) == NULL)
+    if ((objection = check_guessed_columns(r)) == NULL)
         return true;
     snprintf(text, sizeof(text),
              "looks like %s, but %s: say which is which, as in --columns time,key,-,size, or confirm it with "
              "--format %s",
-             is_tr ? "TIME KEY SIZE" : "BLOCK COUNT 0 NUMBER", doubt, format_names[r->format]);
+             is_tr ? "TIME KEY SIZE" : "BLOCK COUNT 0 NUMBER", objection, format_names[r->format]);
     return refuse(r, text);
 }
 
@@ -331,8 +331,8 @@ static bool detect_rows(struct reader *r, const struct glance *g)
     if (first > title)
         glance_pass(r, g, first - 1);
     take_known(r);
-    r->doubts_key = r->format == FORMAT_KEYS && has_several_words(g, g->count - 1);
-    r->guess = r->doubts_key ? "Guessed that each whole line is a key (see --columns)." : NULL;
+    r->is_key_uncertain = r->format == FORMAT_KEYS && has_several_words(g, g->count - 1);
+    r->guess = r->is_key_uncertain ? "Guessed that each whole line is a key (see --columns)." : NULL;
     return (r->format != FORMAT_TR && r->format != FORMAT_LIS) || check_guess(r);
 }
 

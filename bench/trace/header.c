@@ -37,12 +37,12 @@ static void judge_host(struct reader *r, struct column_name *names, unsigned cou
     bool has_login = best_name(names, count, COLUMN_LOGIN, true) < count;
     unsigned host = best_name(names, count, COLUMN_HOST, true);
 
-    r->doubts_hosts = host < count && names[host].may_be_visitor && !has_visitor;
-    if (!r->doubts_hosts)
+    r->is_host_uncertain = host < count && names[host].may_be_visitor && !has_visitor;
+    if (!r->is_host_uncertain)
         return;
     names[host].column = COLUMN_NONE;
     if (has_login || best_name(names, count, COLUMN_HOST, true) < count)
-        r->doubts_hosts = false;
+        r->is_host_uncertain = false;
     else
         names[host].column = COLUMN_HOST;
 }
@@ -60,7 +60,7 @@ bool header_choose(struct reader *r, struct column_name *names, unsigned count)
     judge_host(r, names, count);
     memset(r->columns, 0, sizeof(r->columns)); /* COLUMN_NONE */
     r->column_count = count;
-    r->doubts_key = false;
+    r->is_key_uncertain = false;
     r->guess = NULL;
     r->time_unit = r->ttl_unit = r->size_unit = 0;
     for (enum column column = COLUMN_NONE + 1; column < COLUMN_KINDS; column++) {
@@ -71,7 +71,7 @@ bool header_choose(struct reader *r, struct column_name *names, unsigned count)
         r->columns[i] = column;
         has_key |= column == COLUMN_KEY || column == COLUMN_URL;
         if (column == COLUMN_KEY && names[i].is_vague) {
-            r->doubts_key = true;
+            r->is_key_uncertain = true;
             r->guess = "Guessed that `id` is the key, and not the id of a request.";
         }
         if (column == COLUMN_TIME)

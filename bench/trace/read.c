@@ -645,9 +645,9 @@ const struct recording_facts *reader_facts(const struct reader *r)
 {
     return r->log != NULL ? &r->facts : NULL;
 }
-bool reader_doubts_key(const struct reader *r)
+bool reader_is_key_uncertain(const struct reader *r)
 {
-    return r->doubts_key;
+    return r->is_key_uncertain;
 }
 bool reader_has_times(const struct reader *r)
 {

@@ -91,8 +91,8 @@ bool reader_has_urls(const struct reader *); /* the keys are URLs */
 const struct recording_facts *reader_facts(const struct reader *);
 /* Returns true if the key may really be the id of a request, or a whole line of a log. It takes so many
  * requests without a repeated key to tell. */
-enum { DOUBTFUL_KEYS_MIN = 100 };
-bool reader_doubts_key(const struct reader *);
+enum { UNCERTAIN_KEYS_MIN = 100 };
+bool reader_is_key_uncertain(const struct reader *);
 bool reader_has_times(const struct reader *);
 bool reader_has_costs(const struct reader *);
 /* Returns the number of time units per second, or 0 if neither the format nor the name of the column says it.

@@ -24,7 +24,7 @@ struct reader {
     unsigned members_read;
     const struct published *published; /* NULL unless the columns are those of a known trace */
     const char *guess;                 /* a sentence for the result, or NULL */
-    bool doubts_key;
+    bool is_key_uncertain;
     struct points time_points, ttl_points, cost_points;
     struct read_options options;
     enum format format;
@@ -36,7 +36,7 @@ struct reader {
     bool in_web_logs; /* the key is a URL */
     bool has_hosts;
     /* The column of the host may contain visitors. Then `hosts` has a bit for each value, to count them. */
-    bool doubts_hosts;
+    bool is_host_uncertain;
     uint64_t hosts[HOSTS_SEEN / 64];
     /* hash of the line with the column names, because files that were concatenated repeat this line */
     uint64_t header;

@@ -96,9 +96,9 @@ static bool is_address(struct field f)
 
 bool take_host(struct reader *r, struct field f, unsigned column, uint64_t *key)
 {
-    if (f.len == 0 || (r->doubts_hosts && is_address(f)))
+    if (f.len == 0 || (r->is_host_uncertain && is_address(f)))
         return true;
-    if (r->doubts_hosts) {
+    if (r->is_host_uncertain) {
         uint64_t bit = XXH3_64bits(f.at, f.len) % HOSTS_SEEN;
 
         r->hosts[bit / 64] |= UINT64_C(1) << bit % 64;

@@ -255,7 +255,7 @@ void exchange_message(struct membership *m, uint64_t stream, const struct messag
 
 /* Called when a stream to a seed has ended. If this node is alone and the seed did not answer, it asks the
  * next seed at once, until it has asked all of them. */
-static void asked_in_vain(struct membership *m, enum stream_end why)
+static void ask_next_seed(struct membership *m, enum stream_end why)
 {
     if (why == STREAM_CLOSED || roster_live(m->roster) > 0 || m->refusals + 1 >= m->seed_count) {
         m->refusals = 0;
@@ -275,7 +275,7 @@ void exchange_ended(struct membership *m, uint64_t stream, enum stream_end why)
     if (s == NULL)
         return;
     if (s->kind == SESSION_ASKED)
-        asked_in_vain(m, why);
+        ask_next_seed(m, why);
     target = s->target;
     probe = s->kind == SESSION_PROBE;
     session_drop(m, s);

@@ -258,9 +258,9 @@ static void enter_state(struct membership *m, uint32_t member, const struct reco
     if (was_suspect && record->state != MEMBER_SUSPECT)
         suspicion_end(m, one->suspicion);
     if (is_other_process(&one->record, record))
-        one->doubted_until_us = 0;
+        one->unreliable_until_us = 0;
     else if (one->record.state != MEMBER_ALIVE && record->state == MEMBER_ALIVE)
-        one->doubted_until_us = member_now(m) + longest_suspicion_us(m);
+        one->unreliable_until_us = member_now(m) + longest_suspicion_us(m);
     if (one->record.state != record->state)
         one->changed_us = member_now(m);
     roster_set(m->roster, member, record);
@@ -369,7 +369,7 @@ static bool may_have_been_cut_off(const struct membership *m, const struct node_
     uint32_t member = roster_find(m->roster, id);
     const struct roster_member *one = member != NO_MEMBER ? roster_at(m->roster, member) : NULL;
 
-    return one != NULL && (one->record.state != MEMBER_ALIVE || member_now(m) < one->doubted_until_us);
+    return one != NULL && (one->record.state != MEMBER_ALIVE || member_now(m) < one->unreliable_until_us);
 }
 
 unsigned records_told(struct membership *m, const struct record *told, const struct accusation *by,

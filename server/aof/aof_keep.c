@@ -163,7 +163,7 @@ static int64_t earlier(int64_t a_ms, int64_t b_ms)
 
 /* Does one step with the new file or the retired one. Returns false if there is none to do. The caller holds
  * the lock, which is released meanwhile. */
-static bool tend_files(struct aof *a, bool *has_walked)
+static bool step_files(struct aof *a, bool *has_walked)
 {
     struct frame_writer retired = a->retired;
     bool runs = a->compaction == COMPACTION_RUNS, is_on = a->is_on, did = true;
@@ -205,7 +205,7 @@ void *aof_run_keeper(void *arg)
 
         if (syncs)
             sync_lazily(a);
-        if (tend_files(a, &has_walked) || syncs)
+        if (step_files(a, &has_walked) || syncs)
             continue;
         if (a->compaction == COMPACTION_NONE && aof_needs_compaction(a))
             sync_ms = earlier(sync_ms, a->compaction_retry_ms);

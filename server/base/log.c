@@ -128,8 +128,8 @@ static size_t put_head(char *line, size_t room, enum log_level level, const char
  * not be written, with the reason in errno. */
 static bool put_line(char *line, size_t length)
 {
-    bool anew = __atomic_exchange_n(&is_torn, false, __ATOMIC_RELAXED);
-    const char *at = anew ? line - 1 : line, *end = line + length + 1;
+    bool needs_newline = __atomic_exchange_n(&is_torn, false, __ATOMIC_RELAXED);
+    const char *at = needs_newline ? line - 1 : line, *end = line + length + 1;
     ssize_t n;
 
     line[-1] = '\n';
@@ -147,7 +147,7 @@ static bool put_line(char *line, size_t length)
     }
     if (at == end)
         return true;
-    if (at > line || (at < line && anew))
+    if (at > line || (at < line && needs_newline))
         __atomic_store_n(&is_torn, true, __ATOMIC_RELAXED);
     return false;
 }

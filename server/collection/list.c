@@ -64,7 +64,7 @@ const uint8_t *list_walk_step(struct list_walk *w)
  *
  * Neighbours often have the same length. As long as they do, the next position does not depend on the byte
  * that was just read, so the processor reads several elements at the same time. But at each change of the
- * length, it has to begin anew. After a few changes, this would take longer than the usual way. */
+ * length, it has to start over. After a few changes, this would take longer than the usual way. */
 static uint32_t skip(const uint8_t *base, uint32_t from, uint32_t to, uint32_t count, uint32_t number)
 {
     enum { CHANGES = 8, UNKNOWN = -1 };

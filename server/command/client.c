@@ -431,7 +431,7 @@ static void wait_for_standbys(struct exec *x, int64_t replicas, span timeout, bo
     }
     if (state != WRITES_UNKNOWN)
         s->unconfirmed =
-            (struct unconfirmed_writes){.doubted = state == WRITES_IN_DOUBT ? s->journal_seen + 1 : 0};
+            (struct unconfirmed_writes){.in_doubt_at = state == WRITES_IN_DOUBT ? s->journal_seen + 1 : 0};
     reply_integer(x, state == WRITES_PROTECTED);
 }
 

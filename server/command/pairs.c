@@ -14,7 +14,7 @@
 /* ---- moving a value ---- */
 
 /* Everything about an item except its key: the value, expiry time, flags, cas number and lease. */
-struct cargo {
+struct taken_value {
     struct store_value item;
     struct blob *blob; /* pinned, because large values are shared and not copied */
     uint8_t *copy;
@@ -26,44 +26,44 @@ enum load_status { LOADED, NOT_THERE, NO_MEMORY };
 /* Copies a filter, which is changed in place, so two keys must not share it. They may share it only during a
  * move. Two keys can share a large collection, because the first change of one of them copies it
  * (writing_own()). */
-static bool copy_bytes(struct cargo *cargo, struct slice value)
+static bool copy_bytes(struct taken_value *taken, struct slice value)
 {
-    if ((cargo->blob = blob_new(value.len)) == NULL)
+    if ((taken->blob = blob_new(value.len)) == NULL)
         return false;
-    memcpy(cargo->blob->data, value.data, value.len);
-    cargo->item.head.data = cargo->blob->data;
-    cargo->item.backing = cargo->blob;
+    memcpy(taken->blob->data, value.data, value.len);
+    taken->item.head.data = taken->blob->data;
+    taken->item.backing = taken->blob;
     return true;
 }
 
-static enum load_status cargo_take(struct exec *x, const struct key *from, bool moves, struct cargo *cargo)
+static enum load_status take_value(struct exec *x, const struct key *from, bool moves, struct taken_value *taken)
 {
     enum load_status status = NOT_THERE;
     struct store_edit edit;
 
-    cargo->blob = NULL;
-    cargo->copy = NULL;
+    taken->blob = NULL;
+    taken->copy = NULL;
     store_edit_begin(x->store, x->local, from, x->now, &edit);
     if (edit_exists(&edit)) {
-        cargo->item = (struct store_value){.head = store_edit_value(&edit),
+        taken->item = (struct store_value){.head = store_edit_value(&edit),
                                            .flags = edit.flags,
                                            .expires = edit.expires,
                                            .state = edit.state,
                                            .key_binary = edit.key_binary,
                                            .brief = edit.brief,
                                            .cas = edit.cas,
-                                           .tags = &cargo->tags};
-        store_edit_tags(&edit, &cargo->tags);
+                                           .tags = &taken->tags};
+        store_edit_tags(&edit, &taken->tags);
         status = LOADED;
         if (state_is_filter(edit.state) && edit.blob != NULL && !moves) {
-            status = copy_bytes(cargo, store_edit_value(&edit)) ? LOADED : NO_MEMORY;
+            status = copy_bytes(taken, store_edit_value(&edit)) ? LOADED : NO_MEMORY;
         } else if (edit.blob != NULL) {
             blob_pin(edit.blob);
-            cargo->blob = cargo->item.backing = edit.blob;
-        } else if ((cargo->copy = malloc(store_edit_value(&edit).len + 1)) != NULL) {
+            taken->blob = taken->item.backing = edit.blob;
+        } else if ((taken->copy = malloc(store_edit_value(&edit).len + 1)) != NULL) {
             if (store_edit_value(&edit).len > 0)
-                memcpy(cargo->copy, store_edit_value(&edit).data, store_edit_value(&edit).len);
-            cargo->item.head.data = cargo->copy;
+                memcpy(taken->copy, store_edit_value(&edit).data, store_edit_value(&edit).len);
+            taken->item.head.data = taken->copy;
         } else {
             status = NO_MEMORY;
         }
@@ -72,10 +72,10 @@ static enum load_status cargo_take(struct exec *x, const struct key *from, bool 
     return status;
 }
 
-static void cargo_drop(struct cargo *cargo)
+static void release_value(struct taken_value *taken)
 {
-    blob_unpin(&cargo->blob);
-    free(cargo->copy);
+    blob_unpin(&taken->blob);
+    free(taken->copy);
 }
 
 static bool is_there(struct exec *x, const struct key *key)
@@ -122,20 +122,20 @@ enum transfer_status { TRANSFERRED, TRANSFER_ABSENT, TRANSFER_OCCUPIED, TRANSFER
 static enum transfer_status transfer(struct exec *x, const struct key *from, const struct key *to,
                                      bool replaces, bool moves)
 {
-    struct cargo cargo;
+    struct taken_value taken;
     enum store_status status = STORE_NO_SPACE;
-    enum load_status load = cargo_take(x, from, moves, &cargo);
+    enum load_status load = take_value(x, from, moves, &taken);
 
     if (load == NOT_THERE)
         return TRANSFER_ABSENT;
     if (!replaces && is_there(x, to)) {
-        cargo_drop(&cargo);
+        release_value(&taken);
         return TRANSFER_OCCUPIED;
     }
-    cargo.item.moves = cargo.item.accepted = moves;
-    if (load == LOADED && (!moves || may_move(x, from, to, cargo.item.head.len)))
-        status = put(x, to, &cargo.item);
-    cargo_drop(&cargo);
+    taken.item.moves = taken.item.accepted = moves;
+    if (load == LOADED && (!moves || may_move(x, from, to, taken.item.head.len)))
+        status = put(x, to, &taken.item);
+    release_value(&taken);
     if (status != STORE_OK) {
         reply_store_refused(x, status);
         return TRANSFER_REFUSED;

@@ -154,7 +154,7 @@ void cmd_exec(struct exec *x, struct request *rq)
     (void)rq;
     if (!in_multi(x)) {
         reply_error(x, "ERR EXEC without MULTI");
-    } else if (t->spoilt) {
+    } else if (t->is_aborted) {
         counter_add(x->counters, transactions_aborted, 1);
         reply_error(x, "EXECABORT Transaction discarded because of previous errors.");
         transaction_end(x->server, x->session);

@@ -194,7 +194,7 @@ struct hooks {
     bool (*joint_node)(struct worker *worker, uint16_t *node);
     bool (*joint_is_out_of_reach)(struct worker *worker);
     bool (*joint_ready)(struct exec *x, const struct command *command, const struct request *rq);
-    void (*joint_doubt)(struct exec *x, struct slice name);
+    void (*joint_recheck)(struct exec *x, struct slice name);
     bool (*keys_are_still_here)(struct exec *x);
     bool (*has_become_late)(struct exec *x);
     enum joint_bring (*connect)(struct exec *x, bool restarts);
@@ -214,7 +214,7 @@ struct hooks {
     void (*retain_copy)(struct worker *worker, const struct key *key);
     /* This node is going to serve a key of the granule without the item of its source. GRANULES_MAX: of all.
      */
-    void (*spoils_source)(struct server *server, unsigned granule);
+    void (*mark_source_stale)(struct server *server, unsigned granule);
     void (*on_no_room)(struct server *server); /* for an unevictable item of another node */
     /* The key has left for the joint node, or has arrived there, without a note. */
     void (*on_missing_note)(struct server *server, const struct key *key);
@@ -240,7 +240,7 @@ struct hooks {
     void (*after_routes)(struct server *server, const struct routes *before, const struct routes *now);
     /* After the routes had changed, some worker still served keys by the old ones. Called when no worker does
      * so any more. */
-    void (*strays_followed)(struct server *server);
+    void (*old_routes_released)(struct server *server);
     /* Removes granules from the set `granules` if the joint node has some of their keys, or if some of their
      * writes have not reached the origin yet, because writes of the next holder could overtake them. If
      * `closed` is true, this node accepts no new writes for these granules, and the function waits for the

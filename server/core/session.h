@@ -242,7 +242,7 @@ struct session {
         instant since;     /* when the first of these writes was sent */
         instant own_since; /* when the client first used a kept key of this node; ms 0: it has not */
         uint64_t question; /* while WAIT waits: the number of the last question before it began */
-        uint64_t doubted;  /* journal_seen + 1 when the last WAIT found writes in doubt; otherwise 0 */
+        uint64_t in_doubt_at;  /* journal_seen + 1 when the last WAIT found writes in doubt; otherwise 0 */
     } unconfirmed;
     struct queue *queue; /* requests that other nodes execute; remote/ask/queue.h */
     size_t asks_bytes;   /* the memory of all its questions to other nodes, with their replies */

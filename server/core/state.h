@@ -77,7 +77,7 @@ struct overload {
     _Atomic int64_t exempt;  /* bytes of links to other nodes and of backups; see overload_exempt() */
     _Atomic int64_t sockets; /* the part of `buffers` that is in the kernel; net/socket_memory.h */
     /* Bytes of values that left the store while a reply still needs them; updated by overload_measure(). */
-    _Atomic uint64_t strays;
+    _Atomic uint64_t detached;
 };
 
 /* How often each kind of error was returned, for INFO errorstats. */

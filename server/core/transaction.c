@@ -111,17 +111,17 @@ void transaction_unwatch(struct server *server, struct session *s)
 void transaction_begin(struct session *s)
 {
     s->modes |= SESSION_MULTI;
-    s->transaction->spoilt = false;
+    s->transaction->is_aborted = false;
     s->transaction->needs_joint_node = s->transaction->is_share = false;
     s->transaction->read_ns = 0;
     s->transaction->db = s->db;
     show(s);
 }
 
-void transaction_spoil(struct session *s)
+void transaction_mark_aborted(struct session *s)
 {
     if (s->modes & SESSION_MULTI)
-        s->transaction->spoilt = true;
+        s->transaction->is_aborted = true;
 }
 
 struct queued *transaction_take(struct session *s)
@@ -134,7 +134,7 @@ struct queued *transaction_take(struct session *s)
     t->len = 0;
     t->bytes = 0;
     t->blobs = 0;
-    t->spoilt = false;
+    t->is_aborted = false;
     show(s);
     return first;
 }
@@ -264,17 +264,17 @@ void transaction_queue(struct exec *x, const struct command *command, const stru
 
     if (command->flags & CMD_NO_MULTI) {
         reply_error(x, "ERR Command not allowed inside a transaction");
-        t->spoilt = true;
+        t->is_aborted = true;
         return;
     }
     if (!subcommand_is_right(x, command, rq)) {
-        t->spoilt = true;
+        t->is_aborted = true;
         return;
     }
     if (!fits(x, t, bytes) || (q = queued_new(x, command, rq, bytes)) == NULL) {
         counter_add(x->counters, multi_limit_refused, 1);
         reply_error(x, "ERR transaction is over client-multi-limit or client-multi-bytes-limit");
-        t->spoilt = true;
+        t->is_aborted = true;
         return;
     }
     follow_select(x, t, q);

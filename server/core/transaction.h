@@ -41,7 +41,7 @@ struct transaction {
     struct queued *first, *last;
     uint32_t len;
     size_t bytes, blobs; /* used memory, and the part of it that is in blobs */
-    bool spoilt;         /* a request could not be queued, so EXEC will fail */
+    bool is_aborted;         /* a request could not be queued, so EXEC will fail */
     int db;              /* of the next request that is queued */
     struct watch_list watched;
     struct expected *expected;
@@ -89,7 +89,7 @@ void transaction_begin(struct session *session);
  * will fail. The number of arguments and the keys must have been checked before. */
 void transaction_queue(struct exec *x, const struct command *command, const struct request *rq);
 /* Makes EXEC fail, because a request could not be queued. Does nothing outside of MULTI. */
-void transaction_spoil(struct session *session);
+void transaction_mark_aborted(struct session *session);
 /* Replies that the number of arguments is wrong. If the command is EXEC, this also ends the transaction. */
 void transaction_refuse_arity(struct exec *x, const struct command *command);
 /* Ends MULTI and returns the queued requests, which the caller must free. */

@@ -20,8 +20,8 @@
 enum {
     BEHIND_MS = 60 * 1000,
     BEHIND_IF_FULL_MS = 1000, /* keys that the writer had removed long ago must not fill the memory */
-    TEND_BYTES = 256 * 1024,  /* the store's maintenance runs after so many bytes of frames */
-    TEND_US = 5000,
+    MAINTENANCE_BYTES = 256 * 1024,  /* the store's maintenance runs after so many bytes of frames */
+    MAINTENANCE_US = 5000,
 };
 
 struct replay {
@@ -40,7 +40,7 @@ struct replay {
     int64_t behind_ms;
     instant flush_at; /* ms 0: no flush is planned */
     instant created;  /* of the key of the next COPY; ms 0: it is no lock */
-    uint64_t untended_bytes;
+    uint64_t bytes_since_maintenance;
     struct out out, libraries;
     struct replay_report report;
     bool spends_frames;
@@ -205,7 +205,7 @@ static bool tick(struct replay *r)
     bool more = false;
 
     for (unsigned i = 0; i < (r->server != NULL ? r->server->workers_len : 1); i++)
-        more |= store_tick(r->x.store, i, r->x.now, TEND_US);
+        more |= store_tick(r->x.store, i, r->x.now, MAINTENANCE_US);
     return more;
 }
 
@@ -224,11 +224,11 @@ static uint64_t kept_limit(const struct replay *r)
     return store_has_both_kinds(r->x.store) && most < r->memory ? most : r->memory;
 }
 
-static void tend(struct replay *r)
+static void maintain_store(struct replay *r)
 {
     struct store_stats stats;
 
-    r->untended_bytes = 0;
+    r->bytes_since_maintenance = 0;
     store_stats(r->x.store, &stats);
     r->behind_ms = stats.value_bytes > r->memory / 2 ? BEHIND_IF_FULL_MS : BEHIND_MS;
     set_time(r, r->time);
@@ -238,7 +238,7 @@ static void tend(struct replay *r)
     /* The keys may fit only if they are packed. */
     (void)store_train(r->x.store, false);
     store_fit_kept(r->x.local, r->x.now, kept_limit(r));
-    (void)store_pack(r->x.local, r->x.now, TEND_US);
+    (void)store_pack(r->x.local, r->x.now, MAINTENANCE_US);
 }
 
 void replay_settle(struct replay *r)
@@ -681,8 +681,8 @@ enum replay_status replay_frame(struct replay *r, struct slice frame)
         r->x.now = clock_items();
     for (; status == REPLAY_OK && in.rest.len > 0; r->report.records++)
         status = apply(r, &in);
-    if (!is_replica(r) && (r->untended_bytes += frame.len) >= TEND_BYTES)
-        tend(r);
+    if (!is_replica(r) && (r->bytes_since_maintenance += frame.len) >= MAINTENANCE_BYTES)
+        maintain_store(r);
     return in.is_damaged ? REPLAY_DAMAGED : status;
 }
 

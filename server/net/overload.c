@@ -14,7 +14,7 @@ uint64_t server_client_bytes(struct server *server)
     struct overload *o = &server->overload;
     int64_t buffers = atomic_load_explicit(&o->buffers, memory_order_relaxed);
 
-    return (buffers > 0 ? (uint64_t)buffers : 0) + atomic_load_explicit(&o->strays, memory_order_relaxed);
+    return (buffers > 0 ? (uint64_t)buffers : 0) + atomic_load_explicit(&o->detached, memory_order_relaxed);
 }
 
 uint64_t server_client_bytes_max(struct server *server)
@@ -99,11 +99,11 @@ void overload_measure(struct server *server, const struct store_stats *stats)
 {
     struct overload *o = &server->overload;
     int64_t received = atomic_load_explicit(&o->blobs, memory_order_relaxed);
-    int64_t strays = (int64_t)blob_bytes_total() -
+    int64_t detached = (int64_t)blob_bytes_total() -
                      (int64_t)(stats->blob_bytes + stats->plain_copies_bytes + blob_bytes_moving()) -
                      received;
 
-    atomic_store_explicit(&o->strays, strays > 0 ? (uint64_t)strays : 0, memory_order_relaxed);
+    atomic_store_explicit(&o->detached, detached > 0 ? (uint64_t)detached : 0, memory_order_relaxed);
     if (overload_is_on(server))
         tell_the_heaviest(server);
 }
@@ -142,16 +142,16 @@ static void let_go(struct worker *w, struct conn *c)
 
 /* Links are never closed for their memory, and they may need more than the whole limit while keys move to
  * many nodes. Closing clients would not help then, so links do not count. Nor does a backup, which has limits
- * of its own. Small items that have arrived from other nodes are strays until they are stored, so in a
- * cluster the first strays do not count either. */
+ * of its own. Small items that have arrived from other nodes are detached until they are stored, so in a
+ * cluster the first such bytes do not count either. */
 static uint64_t counted_bytes(struct server *server)
 {
     const struct overload *o = &server->overload;
     uint64_t all = server_client_bytes(server),
-             strays = atomic_load_explicit(&o->strays, memory_order_relaxed),
+             detached = atomic_load_explicit(&o->detached, memory_order_relaxed),
              arriving = server->options.cluster_enabled ? ARRIVING_BYTES : 0;
     int64_t spared = atomic_load_explicit(&o->exempt, memory_order_relaxed) +
-                     (int64_t)(strays < arriving ? strays : arriving);
+                     (int64_t)(detached < arriving ? detached : arriving);
 
     return spared <= 0 ? all : all > (uint64_t)spared ? all - (uint64_t)spared : 0;
 }

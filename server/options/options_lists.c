@@ -2,7 +2,7 @@
  *
  * The lines of `keep` and `standby` add up, like those of the other rules about keys. Otherwise the last line
  * counts, as in redis. The command line replaces the value of the file. If words are lost in one of these
- * ways, they are noted for a warning (options_doubts.h). An empty value removes all earlier words without
+ * ways, they are noted for a warning (options_warnings.h). An empty value removes all earlier words without
  * one. */
 #include <stdlib.h>
 #include <string.h>

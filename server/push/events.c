@@ -100,7 +100,7 @@ static int class_of(const struct command *command)
     return EVENTS_STRING; /* also for memcached commands */
 }
 
-static void tell_deed(struct server *server, const struct command *command, uint8_t db, struct slice key)
+static void tell_command_event(struct server *server, const struct command *command, uint8_t db, struct slice key)
 {
     tell(server, db, key, class_of(command), command->event != NULL ? command->event : command->name);
 }
@@ -112,7 +112,7 @@ static void tell_written(struct server *server, const struct command *command, u
     if (change.is_new)
         tell(server, db, key, EVENTS_NEW, "new");
     if (!change.only_time)
-        tell_deed(server, command, db, key);
+        tell_command_event(server, command, db, key);
     if (change.has_time)
         tell(server, db, key, EVENTS_GENERIC, "expire");
     else if (change.only_time)
@@ -125,7 +125,7 @@ static void tell_removed(struct server *server, const struct command *command, u
 {
     if (command->event_removed == NULL &&
         (class_of(command) & (EVENTS_HASH | EVENTS_SET | EVENTS_ZSET | EVENTS_LIST)))
-        tell_deed(server, command, db, key);
+        tell_command_event(server, command, db, key);
     tell(server, db, key, EVENTS_GENERIC, command->event_removed != NULL ? command->event_removed : "del");
 }
 

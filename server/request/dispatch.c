@@ -169,7 +169,7 @@ static void refuse(struct exec *x, const struct entry *e)
         reply_error(x, "NOAUTH Authentication required.");
     else
         reply_error(x, "ERR key is longer than %d bytes", STORE_KEY_MAX);
-    transaction_spoil(x->session);
+    transaction_mark_aborted(x->session);
 }
 
 static inline bool is_valid(struct exec *x, const struct entry *e)
@@ -339,7 +339,7 @@ static bool is_answered_plainly(const struct session *s)
 /* Replaces the replies of a void batch. None of them has been sent. The first one ends at `first_end`, which
  * is 0 if that is unknown. The end of the leases wakes all waiting requests, and their errors must stay:
  * those with several keys could not get another reply. */
-static void answer_anew(struct worker *w, unsigned done, size_t mark, size_t pins, size_t first_end)
+static void replace_answers(struct worker *w, unsigned done, size_t mark, size_t pins, size_t first_end)
 {
     struct exec *x = &w->exec;
     enum park_kind parked = x->session->parked; /* of the request behind these, if it waits */
@@ -440,7 +440,7 @@ static unsigned batch_execute(struct worker *w, struct dispatch_input *in)
             break;
     }
     if ((is_void = batch_is_void(w, routed))) {
-        answer_anew(w, i, mark, pins, i == 1 ? out_mark(x->out) : first_end);
+        replace_answers(w, i, mark, pins, i == 1 ? out_mark(x->out) : first_end);
         unanswered_batch(w, in, i, db, watches);
     } else if (routed && s->parked == PARK_CALL) {
         queue_hold(x, mark == 0 && w->server->standby == NULL);

@@ -284,7 +284,7 @@ bool round_resend_several(struct round *r, struct target *t, struct forward *f, 
     uint16_t node;
 
     if (f->kind == FORWARD_PART) {
-        if (!make_part(r, t, e, false, &p) || (p.bundled && r->x->session->queue->resent_in_vain) ||
+        if (!make_part(r, t, e, false, &p) || (p.bundled && r->x->session->queue->resend_failed) ||
             !round_replace_ask(f, round_ask(r, t, p.bundled, e->command->flags)))
             return false;
         send_part(r, t, f, e, &p);

@@ -137,7 +137,7 @@ static void resume(struct exec *x, struct entry *e)
     if (f->steps_end == 0 || !(f->is_deferred || is_left_out(q)))
         return;
     if (q->resumed_at == f->ends) {
-        q->resent_in_vain = true;
+        q->resend_failed = true;
         return;
     }
     q->resumed_at = f->ends;

@@ -195,7 +195,7 @@ static enum verdict refuse_busy(struct passage *p)
         reply_error(
             x, "%sBUSY Redis is %s. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.",
             c != NULL && c->asks == ASK_BY_QUEUE ? "EXECABORT Transaction discarded because of: " : "", what);
-        transaction_spoil(x->session);
+        transaction_mark_aborted(x->session);
     } else if (x->session->binary) {
         binary_refuse_origin(x, &p->e->request, what);
     } else {
@@ -222,7 +222,7 @@ static bool is_allowed(struct exec *x, const struct command *command, unsigned m
         return false;
     }
     if ((modes & SESSION_DEBUGS) && command_is_script(command)) {
-        transaction_spoil(x->session);
+        transaction_mark_aborted(x->session);
         return reply_error(x, "ERR the script was not run, because Corral has no debugger. To run it without "
                               "one, send SCRIPT DEBUG NO first");
     }
@@ -290,7 +290,7 @@ static enum verdict queue(struct passage *p)
     if (p->e->command->flags & CMD_NOT_QUEUED)
         return GO_ON;
     if ((p->modes & SERVER_ORIGINS) && !origins_may_queue(p->x, p->e->command, &p->e->request))
-        transaction_spoil(p->x->session);
+        transaction_mark_aborted(p->x->session);
     else
         transaction_queue(p->x, p->e->command, &p->e->request);
     return DONE;

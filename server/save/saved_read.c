@@ -26,7 +26,7 @@
 #include "server/store/eviction/overdraft.h"
 #include "server/store/packing/repack.h"
 
-enum { TOGETHER = 16, TEND_US = 5000, CLOCKS_DIFFER_MS = 60 * 1000 /* those of two machines */ };
+enum { TOGETHER = 16, MAINTENANCE_US = 5000, CLOCKS_DIFFER_MS = 60 * 1000 /* those of two machines */ };
 
 struct reading {
     struct server *server;
@@ -201,9 +201,9 @@ static void *read_chunks(void *arg)
         pthread_mutex_unlock(&r->lock);
         /* Otherwise, the last items would push out the first ones before these are packed. */
         (void)store_train(r->server->store, false);
-        (void)store_tick(r->server->store, me->worker->index, me->worker->now, TEND_US);
+        (void)store_tick(r->server->store, me->worker->index, me->worker->now, MAINTENANCE_US);
         store_fit_kept(me->worker->exec.local, me->worker->now, r->keep_max);
-        (void)store_pack(me->worker->exec.local, me->worker->now, TEND_US);
+        (void)store_pack(me->worker->exec.local, me->worker->now, MAINTENANCE_US);
         if (me->worker->index == 0)
             supervisor_ask_for_time();
     }

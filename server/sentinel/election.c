@@ -45,7 +45,7 @@ static void adopt(struct election *e, struct master_choice choice)
     e->own.choice = choice;
     e->own.generation++;
     e->has_lost_master = false;
-    e->doubts_since = (instant){0};
+    e->unfit_since = (instant){0};
 }
 
 void election_hear(struct election *e, struct sentinel_node *from, const struct master_ballot *b)
@@ -134,7 +134,7 @@ static void follow_self(struct election *e, const struct election_state *state)
     e->quorum_since = state->now;
     e->quorum_generation = e->own.generation;
     e->is_current = false;
-    e->doubts_since = (instant){0};
+    e->unfit_since = (instant){0};
 }
 
 static bool have_all_answered(const struct election *e, struct sentinel_nodes nodes)
@@ -157,12 +157,12 @@ static bool needs_master(struct election *e, struct sentinel_nodes nodes, const 
     if (e->own.choice.epoch == 0 || stops || (master == NULL && e->has_lost_master))
         return true;
     if (state->is_list_stale || (master != NULL && is_candidate(e, master))) {
-        e->doubts_since = (instant){0};
+        e->unfit_since = (instant){0};
         return false;
     }
-    if (e->doubts_since.ms == 0)
-        e->doubts_since = state->now;
-    return since(state->now, e->doubts_since).ms >= state->lease.ms * (master != NULL ? UNFIT_LEASES : 1);
+    if (e->unfit_since.ms == 0)
+        e->unfit_since = state->now;
+    return since(state->now, e->unfit_since).ms >= state->lease.ms * (master != NULL ? UNFIT_LEASES : 1);
 }
 
 void election_turn(struct election *e, struct sentinel_nodes nodes, const struct election_state *state)

@@ -16,7 +16,7 @@
 enum {
     MAX_WAIT_MS = 2000,
     AGAIN_MS = 200,    /* after a call has failed */
-    DOUBT_LEASES = 3,  /* see may_believe() */
+    SETTLING_LEASES = 3,  /* see may_believe() */
     MASTER_COMMON = 1, /* of the option sentinel-master */
 };
 
@@ -34,9 +34,9 @@ bool sentinel_is_common(const struct server *server)
     return server->options.sentinel_master == MASTER_COMMON;
 }
 
-static int64_t doubt_ms(struct server *server)
+static int64_t settling_ms(struct server *server)
 {
-    return DOUBT_LEASES * (int64_t)option_live(&server->options, cluster_lease_ms);
+    return SETTLING_LEASES * (int64_t)option_live(&server->options, cluster_lease_ms);
 }
 
 /* ---- the master ---- */
@@ -64,7 +64,7 @@ static void publish_switch(struct server *server, struct sentinel *s, const stru
         sentinel_publish(s, "+switch-master", "%s %s %d %s %d", server->options.sentinel_name, from->host,
                          from->ports.master, s->master.host, s->master.ports.master);
 
-    news->is_after_exit = control_saw_refusal(server->control, &from->id, doubt_ms(server));
+    news->is_after_exit = control_saw_refusal(server->control, &from->id, settling_ms(server));
     s->switches++;
     log_event(LOG_LEVEL_NOTICE, "sentinel_switch", "from=%s:%d to=%s:%d", from->host, from->ports.master,
               s->master.host, s->master.ports.master);
@@ -287,7 +287,7 @@ static bool may_believe(struct worker *w, struct sentinel *s, const struct route
 {
     const struct election *e = &s->election;
     bool is_steady =
-        e->has_quorum && (!e->has_lost_quorum || since(w->steady, e->quorum_since).ms >= doubt_ms(w->server));
+        e->has_quorum && (!e->has_lost_quorum || since(w->steady, e->quorum_since).ms >= settling_ms(w->server));
 
     if (!misses_a_node(s, r->view))
         return true;

@@ -316,7 +316,7 @@ static void tidy(struct shard *s, uint8_t db)
 
 /* Creates or frees the map of one database as necessary. Returns true if the map has many more set bits
  * than items. */
-static bool tend(struct shard *s, uint8_t db)
+static bool maintain_map(struct shard *s, uint8_t db)
 {
     enum { SPARE = 64 };
     struct db_map *m = &s->maps->of[db];
@@ -335,7 +335,7 @@ static bool tend(struct shard *s, uint8_t db)
     return true;
 }
 
-bool db_maps_tend(struct shard *s)
+bool db_maps_maintain(struct shard *s)
 {
     bool more = false;
 
@@ -346,7 +346,7 @@ bool db_maps_tend(struct shard *s)
         return false;
     }
     for (unsigned db = 0; db < STORE_DATABASES_MAX; db++)
-        more |= tend(s, (uint8_t)db);
+        more |= maintain_map(s, (uint8_t)db);
     return more;
 }
 

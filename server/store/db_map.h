@@ -23,7 +23,7 @@ struct shard;
 struct db_map {
     uint64_t *bits;
     uint32_t set;    /* number of set bits */
-    uint32_t tidied; /* db_maps_tend() continues here to look for bits that are set without an item */
+    uint32_t tidied; /* db_maps_maintain() continues here to look for bits that are set without an item */
     uint8_t depth;   /* the map has 2^depth bits */
 };
 enum { DB_MAPS_NO_MAIN = STORE_DATABASES_MAX };
@@ -49,7 +49,7 @@ bool db_maps_next(const struct shard *s, uint8_t db, uint32_t *position);
 void db_maps_none(struct shard *s, uint8_t db, const struct stretch *bucket);
 /* Creates maps for databases that need one, and clears some bits that are set without an item. Returns
  * true if there is more to do. */
-bool db_maps_tend(struct shard *s);
+bool db_maps_maintain(struct shard *s);
 void db_maps_check(struct shard *s);
 
 #endif

@@ -65,7 +65,7 @@ static enum store_status write_as_blob(struct store_edit *e, struct store_value 
 }
 
 /* Stores the whole changed value as a new one. */
-static enum store_status write_anew(struct store_edit *e, size_t offset, struct slice bytes)
+static enum store_status rewrite_value(struct store_edit *e, size_t offset, struct slice bytes)
 {
     struct shard *s = e->shard;
     struct slice old = shows(e) ? store_edit_value(e) : (struct slice){NULL, 0};
@@ -186,7 +186,7 @@ enum store_status store_edit_write(struct store_edit *e, size_t offset, struct s
         return STORE_TOO_BIG;
     if (!e->found || e->state != ITEM_LIVE || e->packed ||
         !write_in_place(e, offset, bytes, end > e->stored.len ? end : e->stored.len))
-        status = write_anew(e, offset, bytes);
+        status = rewrite_value(e, offset, bytes);
     if (status != STORE_OK)
         return status;
     packing_note_edited(e);

@@ -580,7 +580,7 @@ static bool trim(struct segment_pool *pool)
 }
 
 /* Does a small part of a shard's background work. Returns true if there is more. */
-static bool tend(struct shard *s, instant now)
+static bool maintain_shard(struct shard *s, instant now)
 {
     enum { ITEMS = 64, EVICTIONS = 8, HAND_OVER = 64 };
     enum { COPIED = 8 * 1024, RUN_MAX = 64, RUN_HALF_EMPTY = 3 };
@@ -604,7 +604,7 @@ static bool tend(struct shard *s, instant now)
     more |= trim(s->log.pool);
     more |= shard_trim_index(s);
     more |= policy_change_step(s, HAND_OVER);
-    more |= db_maps_tend(s);
+    more |= db_maps_maintain(s);
     return more;
 }
 
@@ -635,7 +635,7 @@ bool store_tick(struct store *store, unsigned worker, instant now, unsigned budg
         pthread_mutex_unlock(&s->lock);
         do { /* at least once, however slow the machine is */
             pthread_mutex_lock(&s->lock);
-            again = tend(s, now);
+            again = maintain_shard(s, now);
             pthread_mutex_unlock(&s->lock);
         } while (again && clock_ticks_ns() < stop);
         more |= again;

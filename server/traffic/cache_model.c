@@ -35,7 +35,7 @@ struct model_key {
     int64_t read_ms;
     enum outcome outcome;
     bool is_filled;
-    uint32_t missed, doubtful; /* sets of caches */
+    uint32_t missed, uncertain; /* sets of caches */
     uint32_t fields_missed;
     /* Only for hashes whose fields are read: */
     uint32_t emptied; /* the caches that have lacked the key since the last such read */
@@ -211,9 +211,9 @@ static void count_miss(struct cache_model *m, struct model_key *k, unsigned cach
     if (!is_first_read || c->was_full)
         return;
     if (k->outcome == WAS_HIT)
-        m->counts.caches[cache].doubtful++;
+        m->counts.caches[cache].uncertain++;
     else if (c->kind.scale > 1 && m->has_evicted)
-        k->doubtful |= 1u << cache; /* see settle_doubt() */
+        k->uncertain |= 1u << cache; /* see settle_uncertain() */
 }
 
 static void on_read(struct cache_model *m, struct model_key *k, const struct sample_event *e, bool is_new)
@@ -226,7 +226,7 @@ static void on_read(struct cache_model *m, struct model_key *k, const struct sam
     m->counts.key_misses += !is_hit;
     k->outcome = is_hit ? WAS_HIT : KEY_MISSED;
     k->read_ms = m->now_ms;
-    k->missed = k->doubtful = 0;
+    k->missed = k->uncertain = 0;
     k->is_filled = false;
     k->item.expires = e->expires_ms;
     if (!misses_again)
@@ -312,23 +312,23 @@ static void on_field(struct cache_model *m, struct model_key *k, struct model_fi
 /* ---- writes ---- */
 
 /* A larger cache could only have a key from before the start if the application stores it, and for that long.
- * A later EXPIRE can take the doubt back. */
-static void settle_doubt(struct cache_model *m, struct model_key *k)
+ * A later EXPIRE can make the miss certain again. */
+static void settle_uncertain(struct cache_model *m, struct model_key *k)
 {
     bool is_short_lived = k->ttl_ms > 0 && k->ttl_ms < m->now_ms - m->first_ms;
 
     for (unsigned i = 0; i < m->count; i++)
-        if (k->doubtful >> i & 1)
-            m->counts.caches[i].doubtful += !k->is_filled - is_short_lived;
+        if (k->uncertain >> i & 1)
+            m->counts.caches[i].uncertain += !k->is_filled - is_short_lived;
     if (is_short_lived)
-        k->doubtful = 0;
+        k->uncertain = 0;
 }
 
 static void note_fill(struct cache_model *m, struct model_key *k, bool sets_ttl)
 {
     struct family *f = &m->families[k->family];
 
-    settle_doubt(m, k);
+    settle_uncertain(m, k);
     f->key_fills += !k->is_filled && k->outcome == KEY_MISSED && k->parts != NULL;
     f->field_fills += !k->is_filled && k->outcome == FIELD_MISSED;
     f->renewals += sets_ttl && k->outcome == FIELD_MISSED;
@@ -474,6 +474,6 @@ void cache_model_check(const struct cache_model *m)
 {
     for (unsigned i = 0; i < m->count; i++) {
         shadows_check(m->caches[i].shadow);
-        CHECK(m->counts.caches[i].doubtful <= m->counts.caches[i].misses);
+        CHECK(m->counts.caches[i].uncertain <= m->counts.caches[i].misses);
     }
 }

@@ -7,7 +7,7 @@
  * If the application fills hashes field by field, a missing field is a miss. A cache has the fields that were
  *     read since it last lacked the key, and the weight of the item follows their number.
  * (4) The caches begin empty, but the node does not. A cache with room for all items of the node has each key
- *     that the node has at its first read. In other cases, a miss at a first read is *doubtful* until the
+ *     that the node has at its first read. In other cases, a miss at a first read is *uncertain* until the
  * cache is full, because it might be a hit after a longer time. */
 #ifndef CORRAL_CACHE_MODEL_H
 #define CORRAL_CACHE_MODEL_H
@@ -21,7 +21,7 @@ enum { MODEL_CACHES_MAX = 30 };
 struct model_counts {
     double reads, key_misses, field_misses; /* of the real node */
     struct {
-        double misses, doubtful;
+        double misses, uncertain;
     } caches[MODEL_CACHES_MAX];
 };
 

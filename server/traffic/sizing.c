@@ -55,12 +55,12 @@ bool sizing_is_nearly_as_good(double miss_ratio, double least)
     return miss_ratio <= least + .1 * fmin(least, 1 - least) + .0001;
 }
 
-const char *sizing_misses_text(double miss_ratio, double doubt, char to[ADVICE_TEXT_MAX])
+const char *sizing_misses_text(double miss_ratio, double uncertainty, char to[ADVICE_TEXT_MAX])
 {
     int digits = miss_ratio > 0 && miss_ratio < .01 ? 2 : 1;
 
-    if (doubt > 0)
-        snprintf(to, ADVICE_TEXT_MAX, "%.*f%% to %.*f%%", digits, 100 * (miss_ratio - doubt), digits,
+    if (uncertainty > 0)
+        snprintf(to, ADVICE_TEXT_MAX, "%.*f%% to %.*f%%", digits, 100 * (miss_ratio - uncertainty), digits,
                  100 * miss_ratio);
     else
         snprintf(to, ADVICE_TEXT_MAX, "%.*f%%", digits, 100 * miss_ratio);

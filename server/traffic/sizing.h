@@ -46,8 +46,8 @@ struct advice_table {
     char text[1 + ADVICE_ROWS_MAX][ADVICE_COLUMNS_MAX][ADVICE_TEXT_MAX];
 };
 
-/* Writes "4.2%", or "3.0% to 4.2%" if `doubt` is not 0. */
-const char *sizing_misses_text(double miss_ratio, double doubt, char to[ADVICE_TEXT_MAX]);
+/* Writes "4.2%", or "3.0% to 4.2%" if `uncertainty` is not 0. */
+const char *sizing_misses_text(double miss_ratio, double uncertainty, char to[ADVICE_TEXT_MAX]);
 const char *sizing_queries_text(double per_second, char to[ADVICE_TEXT_MAX]);
 void sizing_write_table(FILE *, const struct advice_table *);
 /* Writes the lines of a configuration file that choose this policy. */

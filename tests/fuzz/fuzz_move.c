@@ -19,7 +19,7 @@ static void open_store(void)
 static bool names_the_key(const uint8_t *in, size_t len)
 {
     uint8_t last = len >= MOVE_HEAD ? in[MOVE_HEAD - 1] : 0, kind = last & MOVE_KIND;
-    size_t head = last >= MOVE_KIND_RETAINS ? MOVE_HEAD + MOVE_DOUBT + MOVE_HOST : MOVE_HEAD;
+    size_t head = last >= MOVE_KIND_RETAINS ? MOVE_HEAD + MOVE_UNCERTAIN + MOVE_HOST : MOVE_HEAD;
 
     return len >= head && (kind == PEER_TAKE || kind == PEER_JOIN || kind == PEER_BACK) &&
            move_names_some(&worker, kind, (struct slice){in + head, len - head}, &keys);

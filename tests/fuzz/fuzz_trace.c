@@ -40,7 +40,7 @@ static unsigned count(const char *path, const struct read_options *o, bool *whol
         HOLDS(q.size <= UINT32_MAX && q.time >= 0 && q.op <= REQUEST_DELETE && reader_line(r) > 0);
     }
     *whole = !reader_failed(r);
-    *is_sure = !reader_doubts_key(r);
+    *is_sure = !reader_is_key_uncertain(r);
     HOLDS(reader_key_column(r) > 0 && reader_format(r)[0] != '\0');
     reader_close(&r);
     return n;
@@ -83,7 +83,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *in, size_t len)
     HOLDS((complaints = open_memstream(&said, &said_len)) != NULL);
     stderr = complaints;
     n = count(path, &o, &whole, &is_sure);
-    if (n > 0 && n <= REQUESTS_MAX && whole && (is_sure || n < DOUBTFUL_KEYS_MIN))
+    if (n > 0 && n <= REQUESTS_MAX && whole && (is_sure || n < UNCERTAIN_KEYS_MIN))
         simulate(path, &o);
     stderr = before;
     fclose(complaints);

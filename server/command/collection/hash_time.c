@@ -128,7 +128,7 @@ static int set_time(struct writing *w, struct slice field, enum condition condit
     return writing_set_moment(w, field, moment) ? DONE : NOT_MET;
 }
 
-/* A large hash is changed in place, so the store must refuse all fields or none. A field is written anew if
+/* A large hash is changed in place, so the store must refuse all fields or none. A field is rewritten if
  * it grows, or if it gets or loses its expiry time. `moment` is the new time. With `keeps_time`, it stays. */
 static void reserve_for(struct writing *w, const struct request *rq, const struct fields *fields,
                         double moment, bool keeps_time)

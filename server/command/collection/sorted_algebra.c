@@ -10,13 +10,13 @@
 #include "server/command/collection/score.h"
 #include "server/command/handlers.h"
 
-enum deed { UNITE, INTERSECT, SUBTRACT };
+enum set_operation { UNITE, INTERSECT, SUBTRACT };
 enum together { SUM, MIN, MAX, COUNT };
 
 struct combining {
     struct exec *x;
     const struct request *rq;
-    enum deed deed;
+    enum set_operation operation;
     bool stores, counts; /* store the result, or reply with its size; otherwise, reply with the result */
     struct key_words keys;
     uint32_t weights; /* the argument of the first weight; 0: there are no weights */
@@ -89,10 +89,10 @@ static void keep(const struct combining *c, struct writing *w, const struct read
            collection_next(w->image, w->len, &at, &member, &value)) {
         bool both = reading_find(r, member, &other);
 
-        if (both && c->deed == INTERSECT)
+        if (both && c->operation == INTERSECT)
             set_score(&kept, member,
                       put_together(c->together, score_of(value), weighed(c, r, other, weight)));
-        else if (!both && c->deed == SUBTRACT)
+        else if (!both && c->operation == SUBTRACT)
             writing_set(&kept, member, value);
     }
     writing_become(w, &kept);
@@ -101,7 +101,7 @@ static void keep(const struct combining *c, struct writing *w, const struct read
 /* Returns false if it has replied with an error. */
 static bool combine(const struct combining *c, uint32_t smallest, struct writing *w)
 {
-    uint32_t i = c->deed == INTERSECT ? smallest : c->keys.first;
+    uint32_t i = c->operation == INTERSECT ? smallest : c->keys.first;
 
     if (i == 0) /* one of the sets does not exist, so the intersection is empty */
         return true;
@@ -111,7 +111,7 @@ static bool combine(const struct combining *c, uint32_t smallest, struct writing
 
         if (reading_reopen(c->x, &key, COLLECTION_SCORED, &r) == ACCESS_REFUSED)
             return false;
-        if (c->deed != UNITE && n > 0)
+        if (c->operation != UNITE && n > 0)
             keep(c, w, &r, weight_of(c, i));
         else if (r.image != NULL)
             add_all(c, w, &r, weight_of(c, i));
@@ -159,7 +159,7 @@ static const char *read_option(struct combining *c, uint32_t *i)
 {
     const struct slice *words = c->rq->argv + *i;
     uint32_t left = c->rq->argc - *i, n = keys_count(c->keys);
-    bool weighs = c->deed != SUBTRACT && !c->counts;
+    bool weighs = c->operation != SUBTRACT && !c->counts;
     double ignored;
 
     if (weighs && left > n && slice_is(words[0], "weights")) {
@@ -232,29 +232,29 @@ static void run(struct combining c, const char *command)
 
 void cmd_zunion(struct exec *x, struct request *rq)
 {
-    run((struct combining){.x = x, .rq = rq, .deed = UNITE}, "zunion");
+    run((struct combining){.x = x, .rq = rq, .operation = UNITE}, "zunion");
 }
 void cmd_zinter(struct exec *x, struct request *rq)
 {
-    run((struct combining){.x = x, .rq = rq, .deed = INTERSECT}, "zinter");
+    run((struct combining){.x = x, .rq = rq, .operation = INTERSECT}, "zinter");
 }
 void cmd_zdiff(struct exec *x, struct request *rq)
 {
-    run((struct combining){.x = x, .rq = rq, .deed = SUBTRACT}, "zdiff");
+    run((struct combining){.x = x, .rq = rq, .operation = SUBTRACT}, "zdiff");
 }
 void cmd_zintercard(struct exec *x, struct request *rq)
 {
-    run((struct combining){.x = x, .rq = rq, .deed = INTERSECT, .counts = true}, "zintercard");
+    run((struct combining){.x = x, .rq = rq, .operation = INTERSECT, .counts = true}, "zintercard");
 }
 void cmd_zunionstore(struct exec *x, struct request *rq)
 {
-    run((struct combining){.x = x, .rq = rq, .deed = UNITE, .stores = true}, "zunionstore");
+    run((struct combining){.x = x, .rq = rq, .operation = UNITE, .stores = true}, "zunionstore");
 }
 void cmd_zinterstore(struct exec *x, struct request *rq)
 {
-    run((struct combining){.x = x, .rq = rq, .deed = INTERSECT, .stores = true}, "zinterstore");
+    run((struct combining){.x = x, .rq = rq, .operation = INTERSECT, .stores = true}, "zinterstore");
 }
 void cmd_zdiffstore(struct exec *x, struct request *rq)
 {
-    run((struct combining){.x = x, .rq = rq, .deed = SUBTRACT, .stores = true}, "zdiffstore");
+    run((struct combining){.x = x, .rq = rq, .operation = SUBTRACT, .stores = true}, "zdiffstore");
 }

@@ -111,12 +111,12 @@ void writing_drop_expired(struct writing *w)
 
 void writing_tell(struct writing *w, const char *event)
 {
-    const struct command *running = w->x->running, deed = {.name = event, .group = expiry.group};
+    const struct command *running = w->x->running, as_event = {.name = event, .group = expiry.group};
     const struct key *key = &w->edit.key;
 
     if (running == NULL)
         return;
-    w->x->running = &deed;
+    w->x->running = &as_event;
     hooks.key_event(w->x->server, w->x, key->db, key_slice(key),
                     (struct store_change){.kind = CHANGE_WRITTEN});
     w->x->running = running;

@@ -18,7 +18,7 @@
 #include "server/command/users/user_files.h"
 #include "server/net/certificates.h"
 #include "server/net/overload.h"
-#include "server/options/options_doubts.h"
+#include "server/options/options_warnings.h"
 #include "server/options/options_rewrite.h"
 #include "server/push/event_interest.h"
 #include "server/push/slow_job.h"
@@ -283,7 +283,7 @@ static void log_changes(struct worker *w, const struct change *changes, size_t n
         log_event(LOG_LEVEL_NOTICE, "config_set", "option=%s value=\"%s\"%s", name,
                   options_is_secret(name) ? "..." : LOG_STRING(changes[i].value), changes[i].effect);
         LOCKED(&w->server->options_lock);
-        options_log_doubts(&w->server->options, name);
+        options_log_warnings(&w->server->options, name);
     }
 }
 

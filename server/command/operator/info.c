@@ -36,7 +36,7 @@
 #include "server/net/overload.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/loss/losses.h"
-#include "server/options/options_doubts.h"
+#include "server/options/options_warnings.h"
 #include "server/origin/origins.h"
 #include "server/push/park.h"
 #include "server/push/pubsub.h"
@@ -194,9 +194,9 @@ static void info_program(struct info *info)
     line(info, "config_file:%.400s", file != NULL ? file : "");
 }
 
-static void info_doubts(struct info *info)
+static void info_option_warnings(struct info *info)
 {
-    char text[OPTION_DOUBT_MAX], difference[KEY_RULES_ADVICE_MAX];
+    char text[OPTION_WARNING_MAX], difference[KEY_RULES_ADVICE_MAX];
     unsigned said = 0;
 
     for (unsigned i = 0; i < KEY_RULES; i++) {
@@ -205,7 +205,7 @@ static void info_doubts(struct info *info)
     }
     LOCKED(&info->server->options_lock);
     for (size_t i = 0; i < options_count(); i++) {
-        if (options_doubt(&info->server->options, i, text))
+        if (options_warning(&info->server->options, i, text))
             line(info, "config_advice%u:%s", said++, text);
     }
 }
@@ -242,7 +242,7 @@ static void info_server(struct info *info)
     number(info, "io_threads_active", server->workers_len > 1);
     number(info, "worker_threads", server->workers_len);
     info_program(info);
-    info_doubts(info);
+    info_option_warnings(info);
     line(info, "monotonic_clock:POSIX clock_gettime");
     constants(info, "redis_git_sha1:00000000 multiplexing_api:epoll process_supervised:no redis_git_dirty:0 "
                     "redis_build_id:0 atomicvar_api:c11-builtin "

@@ -305,7 +305,7 @@ static uint64_t wait_ms(struct exec *x, const struct key *key, const struct wish
 
 /* Returns true if the client is waiting and there is still nothing new. The request of a waiting client is
  * executed after each change of the stream, and must change nothing in this case. */
-static bool waits_in_vain(struct exec *x, const struct key *key, const struct wish *w)
+static bool must_keep_waiting(struct exec *x, const struct key *key, const struct wish *w)
 {
     return x->for_waiting_client && wait_ms(x, key, w) > 0;
 }
@@ -323,7 +323,7 @@ static uint32_t read_group(struct exec *x, const struct request *rq, const struc
     struct group_member m;
     bool some = true;
 
-    if (is_new(word) && waits_in_vain(x, &key, w))
+    if (is_new(word) && must_keep_waiting(x, &key, w))
         return 0;
     if (!member_open(x, &key, w->group, w->consumer, &writing, &m)) {
         *status = writing.status;

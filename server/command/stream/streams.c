@@ -55,7 +55,7 @@ bool stream_drop_pending(struct writing *w, struct stream_group *group, struct s
 
 /* Copies a large stream into a smaller block after most of it was removed. If there is no memory, it stays as
  * it is. */
-static void make_anew(struct writing *w)
+static void shrink_by_copy(struct writing *w)
 {
     size_t size = stream_copy_size(w->image, w->len);
     struct blob *copy = blob_new(size);
@@ -70,17 +70,17 @@ static void make_anew(struct writing *w)
 
 enum store_status stream_close(struct writing *w, const char *event)
 {
-    const struct command *running = w->x->running, deed = {.name = event, .group = "stream"};
+    const struct command *running = w->x->running, as_event = {.name = event, .group = "stream"};
     struct exec *x = w->x;
     enum store_status status;
 
     if (running != NULL)
-        x->running = event != NULL ? &deed : NULL;
+        x->running = event != NULL ? &as_event : NULL;
     if (w->changed && w->image == w->run)
         w->len = stream_cut(w->image);
     else if (w->changed && w->image != NULL && w->made == NULL && stream_is_loose(w->image) &&
              !stream_is_small(w->image))
-        make_anew(w);
+        shrink_by_copy(w);
     status = writing_close(w);
     x->running = running;
     return status;
@@ -88,11 +88,11 @@ enum store_status stream_close(struct writing *w, const char *event)
 
 void stream_tell(struct exec *x, const struct key *key, const char *event)
 {
-    const struct command *running = x->running, deed = {.name = event, .group = "stream"};
+    const struct command *running = x->running, as_event = {.name = event, .group = "stream"};
 
     if (running == NULL)
         return;
-    x->running = &deed; // cppcheck-suppress autoVariables ; put back below
+    x->running = &as_event; // cppcheck-suppress autoVariables ; put back below
     hooks.key_event(x->server, x, key->db, key_slice(key), (struct store_change){.kind = CHANGE_WRITTEN});
     x->running = running;
 }

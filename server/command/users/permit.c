@@ -127,7 +127,7 @@ static void answer(struct exec *x, const struct command *c, const struct request
     }
     describe_refusal(f, session_user_name(x->session), false, why);
     reply_error(x, "%s %s", f->access == ACCESS_GIVEN ? "ERR" : "NOPERM", why);
-    transaction_spoil(x->session);
+    transaction_mark_aborted(x->session);
 }
 
 static const struct rights *rights_of(const struct exec *x)

@@ -121,7 +121,7 @@ struct control {
      * with a pin. */
     const struct routes *before_closing;
     /* Some worker still uses older routes; and it may serve keys that this node must not serve any more. */
-    bool straggles, strays;
+    bool straggles, serves_revoked;
     int64_t next_status_ms;
     struct log_limit log; /* limits the log lines that clients can cause */
 

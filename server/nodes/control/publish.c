@@ -249,7 +249,7 @@ static void put_in_place(struct control *c, const struct routes *before, struct 
     /* only this thread replaces routes, so `r` stays valid until then */
     c->straggles = !routes_publish(c->server, r);
     if (c->straggles && routes_have_more(before, r)) {
-        c->strays = true;
+        c->serves_revoked = true;
         serving_lapsed(&c->server->serving);
     }
     terms_look(c);
@@ -287,9 +287,9 @@ void publish_follow(struct control *c)
     /* A batch with older routes may have read, watched or waited for keys after these had moved away. At
      * that time, the clients of such keys had already been told. It is unknown which keys these were, so
      * all clients are told again. */
-    if (c->strays)
-        hooks.strays_followed(c->server);
-    c->strays = false;
+    if (c->serves_revoked)
+        hooks.old_routes_released(c->server);
+    c->serves_revoked = false;
 }
 
 enum { LOANS_REST_MS = 3000 }; /* time without new loans, until the granule is claimed again */

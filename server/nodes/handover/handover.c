@@ -130,7 +130,7 @@ bool handover_needs_no_pull(struct worker *w, const struct key *key, uint16_t so
  * item either. */
 static void give_up(struct worker *w, const struct key *key, uint64_t id)
 {
-    hooks.spoils_source(w->server, routes_granule(w->routes.routes, slot_of_key(key_slice(key))));
+    hooks.mark_source_stale(w->server, routes_granule(w->routes.routes, slot_of_key(key_slice(key))));
     loads_note_lost(w, key);
     pulls_settle(w->server->handover->pulls, id);
     hooks.bring_copy(w, key); /* waits for a worker that is just bringing it */

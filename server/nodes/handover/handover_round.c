@@ -189,7 +189,7 @@ static bool take_part(struct worker *w, struct round *r, uint16_t source)
     r->page_done = r->page.len - page.len;
     if (t->len == 0)
         free(t);
-    else if (!(sent = take_send(t, source, &body, r->is_narrow ? URGE_UTMOST : URGE_BACKGROUND)))
+    else if (!(sent = take_send(t, source, &body, r->is_narrow ? PRIORITY_CRITICAL : PRIORITY_BACKGROUND)))
         take_cancel(t);
     free(bytes);
     return sent;

@@ -192,7 +192,7 @@ void handover_before(struct server *server, const struct routes *before, struct 
     for (unsigned g = 0; g < h->granules; g++) {
         if (next->source[g] == SOURCE_AWAITED && (before == NULL || before->source[g] != SOURCE_AWAITED)) {
             h->awaited_ms[g] = clock_ticks_ms();
-            move_doubt_all(server); /* the donor's standby may still have their items */
+            move_mark_all_uncertain(server); /* the donor's standby may still have their items */
         }
         if (next->source[g] == NOBODY || (before != NULL && before->source[g] != NOBODY))
             continue;

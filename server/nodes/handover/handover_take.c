@@ -48,7 +48,7 @@ static void store_arrival(void *arg)
         counter_add(&w->counters, handover_lost, 1);
     if (a->wire_item->trip.is_noted &&
         routes_holder(w->routes.routes, slot_of_key(a->wire_item->key)) != ROUTE_HERE)
-        move_doubt_all(w->server); /* this node's standby may pull the item */
+        move_mark_all_uncertain(w->server); /* this node's standby may pull the item */
     journal_end_notes(w->server->journal, w->exec.local);
 }
 
@@ -166,10 +166,10 @@ bool take_body_add(struct take_body *b, uint8_t db, struct slice name)
     return true;
 }
 
-bool take_send(struct taking *t, uint16_t source, struct take_body *body, enum move_urge urge)
+bool take_send(struct taking *t, uint16_t source, struct take_body *body, enum move_priority priority)
 {
     struct move_options options = {
-        .kind = PEER_TAKE, .urge = urge, .store = store_taken, .done = end_taking, .arg = t};
+        .kind = PEER_TAKE, .priority = priority, .store = store_taken, .done = end_taking, .arg = t};
 
     t->settled = store_settled_drops(t->worker->server->store);
     number_put(body->bytes, t->len, 2);
@@ -202,6 +202,6 @@ void take_one_key(struct exec *x, const struct key *key, uint64_t id, uint16_t s
     t->keys[0] = (struct taken){key->hash, id, key->db};
     CHECK(source != NOBODY && source != w->routes.routes->self);
     CHECK(take_body_add(&body, key->db, key_slice(key)));
-    if (!take_send(t, source, &body, x->alone ? URGE_UTMOST : URGE_REQUEST))
+    if (!take_send(t, source, &body, x->alone ? PRIORITY_CRITICAL : PRIORITY_REQUEST))
         take_cancel(t);
 }

@@ -60,7 +60,7 @@ struct take_body {
 bool take_body_add(struct take_body *b, uint8_t db, struct slice name);
 /* Sends a TAKE and takes over `t`. Returns false if it could not be sent; `t` then still belongs to the
  * caller. */
-bool take_send(struct taking *t, uint16_t source, struct take_body *body, enum move_urge urge);
+bool take_send(struct taking *t, uint16_t source, struct take_body *body, enum move_priority priority);
 /* Ends the pulls of a TAKE that was not sent, and frees `t`. */
 void take_cancel(struct taking *t);
 /* Pulls one key for which a request waits. */

@@ -26,11 +26,11 @@
  * others in this way, if it has failed to learn the features of this one.
  *
  * Numbers are little-endian, and the number in front of each field is its length in bytes:
- *   MOVE   8 process of the recipient   8 floor   8 number   8 bytes of room   1 kind   [8 doubt   8 host]
+ *   MOVE   8 process of the recipient   8 floor   8 number   8 bytes of room   1 kind   [8 uncertain   8 host]
  *          the body of that kind. A TAKE has the boots of the donor in place of the host
  *          answer: 4 milliseconds since it was first written   1 enum move_flags   [4 fence count]
  *          the answer of that kind
- *   A MOVE that only confirms earlier answers: 8 process   8 floor   [8 doubt]      answer: [4 fence count]
+ *   A MOVE that only confirms earlier answers: 8 process   8 floor   [8 uncertain]   answer: [4 fence count]
  *   A MOVE that gives up the answer at the floor: 8 process   8 floor   1 zero. Older nodes refuse it
  *   Each key of these answers has one byte: enum taken_what, TAKEN_UNEVICTABLE, TAKEN_NOTED, and the rank in
  *   the upper half.
@@ -69,15 +69,15 @@ enum move_flags {
 
 /* How much of the store's overdraft (overdraft.h) a move may use, in eighths. From a quarter on, the store
  * refuses some scripts, and from a half on all of them. */
-enum move_urge {
-    URGE_BACKGROUND = 1,
-    URGE_REQUEST = 3,
-    URGE_UTMOST = 8 /* without the item, a granule cannot move on, or a script cannot finish */
+enum move_priority {
+    PRIORITY_BACKGROUND = 1,
+    PRIORITY_REQUEST = 3,
+    PRIORITY_CRITICAL = 8 /* without the item, a granule cannot move on, or a script cannot finish */
 };
 
 struct move_options {
     enum peer_kind kind;
-    enum move_urge urge;
+    enum move_priority priority;
     uint64_t host;   /* for a JOIN: see hosting_for() */
     bool is_awaited; /* see PEER_AWAITED */
     bool bare;       /* the answer has no items, so it may be lost */
@@ -103,7 +103,7 @@ void move_forget_fence_counts(struct server *server);
 uint64_t move_last_number(struct server *server);
 bool move_has_committed(struct server *server, const struct node_id *donor, uint64_t last);
 /* No move so far is confirmed any more, so their notes of arrival stay. */
-void move_doubt_all(struct server *server);
+void move_mark_all_uncertain(struct server *server);
 /* Ends the moves of a worker that has no links any more. */
 void move_end_all(struct worker *w);
 
@@ -126,7 +126,7 @@ bool move_store_item(struct worker *w, const struct wire_item *wire_item, uint64
                      const _Atomic bool *refused);
 
 /* Returns how many bytes of unevictable items this node can take. */
-uint64_t move_room(struct server *server, enum move_urge urge);
+uint64_t move_room(struct server *server, enum move_priority priority);
 /* Notes that a key has stayed at another node, because this one has no room. If a request has asked for it,
  * move_lacks_room() then returns true for a moment. */
 void move_note_no_room(struct worker *w, uint64_t hash, bool for_request);

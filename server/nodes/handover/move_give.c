@@ -251,7 +251,7 @@ static node_question_serve *server_of(unsigned kind)
 /* The parts of a MOVE. */
 struct move_question {
     struct cached_reply_id id;
-    uint64_t floor, room, doubt, host;
+    uint64_t floor, room, last_uncertain, host;
     uint8_t kind; /* 0: it only confirms earlier answers */
     bool retains, takes_loads, takes_ages;
     struct slice body;
@@ -261,13 +261,13 @@ static bool read_question(struct slice body, struct move_question *m)
 {
     size_t head = MOVE_HEAD;
 
-    *m = (struct move_question){.retains = body.len == MOVE_RECEIPT + MOVE_DOUBT};
+    *m = (struct move_question){.retains = body.len == MOVE_RECEIPT + MOVE_UNCERTAIN};
     if (body.len != MOVE_RECEIPT && !m->retains && body.len < MOVE_HEAD)
         return false;
     m->id.process = number_get(body.data, 8);
     m->floor = number_get(body.data + 8, 8);
     if (body.len < MOVE_HEAD) {
-        m->doubt = m->retains ? number_get(body.data + MOVE_RECEIPT, MOVE_DOUBT) : 0;
+        m->last_uncertain = m->retains ? number_get(body.data + MOVE_RECEIPT, MOVE_UNCERTAIN) : 0;
         return true;
     }
     m->id.number = number_get(body.data + 16, 8);
@@ -276,10 +276,10 @@ static bool read_question(struct slice body, struct move_question *m)
     m->takes_loads = body.data[MOVE_HEAD - 1] & MOVE_KIND_LOADS;
     m->takes_ages = body.data[MOVE_HEAD - 1] & MOVE_KIND_AGES;
     if ((m->retains = body.data[MOVE_HEAD - 1] & MOVE_KIND_RETAINS)) {
-        if (body.len < (head += MOVE_DOUBT + MOVE_HOST))
+        if (body.len < (head += MOVE_UNCERTAIN + MOVE_HOST))
             return false;
-        m->doubt = number_get(body.data + MOVE_HEAD, MOVE_DOUBT);
-        m->host = number_get(body.data + MOVE_HEAD + MOVE_DOUBT, MOVE_HOST);
+        m->last_uncertain = number_get(body.data + MOVE_HEAD, MOVE_UNCERTAIN);
+        m->host = number_get(body.data + MOVE_HEAD + MOVE_UNCERTAIN, MOVE_HOST);
     }
     m->body = (struct slice){body.data + head, body.len - head};
     return server_of(m->kind) != NULL;
@@ -376,7 +376,7 @@ enum peer_status move_serve(struct worker *w, const struct node_question *q, str
         m.host = m.retains = false;
     reply_cache_confirm(moves_of(w->server)->reply_cache, m.id.process, m.floor, w->steady);
     if (m.retains)
-        retention_confirm(w, m.id.process, m.floor, m.doubt);
+        retention_confirm(w, m.id.process, m.floor, m.last_uncertain);
     if (m.kind == 0) {
         if (m.retains)
             out_commit(out, number_put(out_room(out, MOVE_FENCE_COUNT), q->fence_count, MOVE_FENCE_COUNT));

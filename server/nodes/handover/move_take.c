@@ -130,10 +130,10 @@ void moves_free(struct moves **moves)
 
 /* ---- room ---- */
 
-uint64_t move_room(struct server *server, enum move_urge urge)
+uint64_t move_room(struct server *server, enum move_priority priority)
 {
     uint64_t room =
-        store_room_for_unevictable(server->store, store_overdraft_bytes(server->store) / 8 * urge);
+        store_room_for_unevictable(server->store, store_overdraft_bytes(server->store) / 8 * priority);
     uint64_t waiting = unpacker_bytes(server->handover->unpacker);
 
     return room > waiting ? room - waiting : 0;
@@ -269,16 +269,16 @@ bool move_store_item(struct worker *w, const struct wire_item *wire_item, uint64
 /* ---- moves whose items the donor has retained ---- */
 
 /* The caller holds the lock. */
-static void doubt(struct moves *ms, uint64_t number)
+static void mark_uncertain(struct moves *ms, uint64_t number)
 {
-    if (number > ms->doubt)
-        ms->doubt = number;
+    if (number > ms->last_uncertain)
+        ms->last_uncertain = number;
 }
 
-void move_doubt_all(struct server *server)
+void move_mark_all_uncertain(struct server *server)
 {
     LOCKED(&moves_of(server)->lock);
-    doubt(moves_of(server), moves_of(server)->last);
+    mark_uncertain(moves_of(server), moves_of(server)->last);
 }
 
 /* A script appends its records when it ends, and the unpacker stores large collections later. */
@@ -300,7 +300,7 @@ static void remove_settled(struct server *server, struct donor *d)
 
     while ((m = d->moves) != NULL && m->is_finished && !m->is_given_up && m->group <= settled) {
         if (m->term != valid && serving_is_over(&server->serving, m->term))
-            doubt(moves_of(server), m->number);
+            mark_uncertain(moves_of(server), m->number);
         else
             valid = m->term;
         DL_DELETE(d->moves, m);
@@ -384,7 +384,7 @@ static bool is_dropped(void *arg, uint8_t db, struct slice name, const struct no
 
     (void)db;
     (void)name;
-    return note->party == d->donor && note->number > d->moves->doubt && note->number < d->floor;
+    return note->party == d->donor && note->number > d->moves->last_uncertain && note->number < d->floor;
 }
 
 /* The donor has answered a question with this floor, so neither it nor its standby has those items any
@@ -434,21 +434,21 @@ static uint8_t *put_receipt(struct server *server, struct donor *d, uint8_t *to,
     return number_put(number_put(to, joint_keys_process(server->joint_keys), 8), *floor, 8);
 }
 
-static struct call *send_wrapped(struct worker *w, uint16_t member, struct move *m, enum move_urge urge,
+static struct call *send_wrapped(struct worker *w, uint16_t member, struct move *m, enum move_priority priority,
                                  struct call_options *o)
 {
     bool retains = w->server->notes != NULL;
     bool has_loads = link_knows(links_find(w->links, member), PEER_KNOWS_LOADS);
     bool has_ages = link_knows(links_find(w->links, member), PEER_KNOWS_GUARDS);
-    uint64_t room = move_room(w->server, urge), floor;
+    uint64_t room = move_room(w->server, priority), floor;
     struct call *call;
     uint8_t *to;
 
     o->kind = PEER_MOVE;
     o->flags = m->options.is_awaited ? PEER_AWAITED : 0;
     if (m->options.host != 0) /* later, this node may have lost granule 0, and have it again */
-        o->doubt_ms = (uint32_t)w->exec.options->cluster_lease_ms;
-    call = call_room(w, member, MOVE_HEAD + (retains ? MOVE_DOUBT + MOVE_HOST : 0U) + m->len, o, &to);
+        o->silence_timeout_ms = (uint32_t)w->exec.options->cluster_lease_ms;
+    call = call_room(w, member, MOVE_HEAD + (retains ? MOVE_UNCERTAIN + MOVE_HOST : 0U) + m->len, o, &to);
     if (to == NULL)
         return call;
     call->dated = true;
@@ -459,7 +459,7 @@ static struct call *send_wrapped(struct worker *w, uint16_t member, struct move 
                         (has_ages ? MOVE_KIND_AGES : 0),
                     1);
     if (retains)
-        to = number_put(number_put(to, moves_of(w->server)->doubt, MOVE_DOUBT),
+        to = number_put(number_put(to, moves_of(w->server)->last_uncertain, MOVE_UNCERTAIN),
                         m->options.kind == PEER_TAKE ? m->donor->boots : m->options.host, MOVE_HOST);
     memcpy(to, m->body, m->len);
     m->donor->retains |= retains;
@@ -481,7 +481,7 @@ static void ask(struct move *m, uint16_t member)
 
     m->is_wrapped = !m->options.bare && link_is_up(l);
     if (m->is_wrapped) {
-        m->call = send_wrapped(w, member, m, m->options.urge, &o);
+        m->call = send_wrapped(w, member, m, m->options.priority, &o);
     } else if (m->options.bare) {
         m->call = call_message(w, member, (struct slice){m->body, m->len}, &o);
     } else {
@@ -569,7 +569,7 @@ static void store_once(struct worker *w, struct move *m, const struct call_answe
     }
     if (inner.end != CALL_ANSWERED && (is_wrapped || m->in_doubt)) {
         LOCKED(&moves_of(w->server)->lock);
-        doubt(moves_of(w->server), m->number);
+        mark_uncertain(moves_of(w->server), m->number);
     }
     m->options.store(w, m->options.arg, &inner);
 }
@@ -745,13 +745,13 @@ static void send_receipt(struct worker *w, struct donor *d, uint16_t member)
     struct receipt *r = malloc(sizeof *r);
     struct call_options o = {
         .kind = PEER_MOVE, .max_wait_ms = RECEIPT_MAX_WAIT_MS, .done = on_receipt, .arg = r};
-    uint8_t body[MOVE_RECEIPT + MOVE_DOUBT];
+    uint8_t body[MOVE_RECEIPT + MOVE_UNCERTAIN];
 
     if (r == NULL)
         return;
     *r = (struct receipt){.worker = w, .donor = d};
     put_receipt(w->server, d, body, &r->floor);
-    number_put(body + MOVE_RECEIPT, moves_of(w->server)->doubt, MOVE_DOUBT);
+    number_put(body + MOVE_RECEIPT, moves_of(w->server)->last_uncertain, MOVE_UNCERTAIN);
     d->is_told =
         call_message(w, member, (struct slice){body, d->retains ? sizeof body : MOVE_RECEIPT}, &o) != NULL;
     d->is_owed = !d->is_told;
@@ -900,7 +900,7 @@ static bool ask_instead(struct worker *w, struct move *m, uint16_t member, int64
     if (!link_is_up(l) || m->options.bare)
         return false;
     m->in_doubt = true;
-    if (!await_or_forget(send_wrapped(w, member, m, URGE_UTMOST, &o), max_ms))
+    if (!await_or_forget(send_wrapped(w, member, m, PRIORITY_CRITICAL, &o), max_ms))
         return false;
     if (!m->is_stored) /* the donor still works on the first question */
         nanosleep(&pause, NULL);

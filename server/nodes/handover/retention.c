@@ -234,7 +234,7 @@ static bool is_finished(void *arg, uint8_t db, struct slice name, const struct n
 }
 
 /* An item in doubt stays until some node asks for it again. The home of a key has to cause that. */
-static void confirm(struct worker *w, const struct key *key, struct confirmation *c, uint64_t doubt)
+static void confirm(struct worker *w, const struct key *key, struct confirmation *c, uint64_t last_uncertain)
 {
     struct server *server = w->server;
     LOCKED(retention_lock(server, key));
@@ -243,13 +243,13 @@ static void confirm(struct worker *w, const struct key *key, struct confirmation
     if (!notes_get(server->notes, NOTE_SHIPPED, key, &note) || !is_finished(c, 0, key_slice(key), &note))
         return;
     (void)notes_set(server->notes, NOTE_SHIPPED, key, NULL);
-    if (note.number > doubt)
+    if (note.number > last_uncertain)
         retention_drop(server, w->exec.local, key);
     else if (retention_has(server, key, PEER_JOIN))
         joint_keys_want_back(server->joint_keys, key->db, key_slice(key));
 }
 
-void retention_confirm(struct worker *w, uint64_t process, uint64_t floor, uint64_t doubt)
+void retention_confirm(struct worker *w, uint64_t process, uint64_t floor, uint64_t last_uncertain)
 {
     struct retention *r = w->server->handover->retention;
     struct keep_notes *seen = store_keep_notes(w->exec.local);
@@ -263,7 +263,7 @@ void retention_confirm(struct worker *w, uint64_t process, uint64_t floor, uint6
     for (struct slice list = {names.data, names.len}; key_name_cut(&list, &db, &name);) {
         struct key key = store_key_in(w->server->store, db, name);
 
-        confirm(w, &key, &c, doubt);
+        confirm(w, &key, &c, last_uncertain);
     }
     out_free(&names);
     if (count > 0)

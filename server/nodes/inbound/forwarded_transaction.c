@@ -48,7 +48,7 @@ static bool queue_part(struct exec *x, const struct request *rq)
     if ((modes & SERVER_ORIGINS) && !origins_may_queue(x, command, rq))
         return false;
     transaction_queue(x, command, rq);
-    if (x->session->transaction->spoilt)
+    if (x->session->transaction->is_aborted)
         return false;
     out_rollback(x->out, mark);
     return true;

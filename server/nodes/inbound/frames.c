@@ -620,7 +620,7 @@ static unsigned execute(struct worker *w, struct inbound *inbound, struct dispat
 /* This node lost its right to serve keys during the batch, see routes_are_void(). So the asking nodes
  * learn that the outcome of their requests is unknown. Requests that have begun to wait continue to do so.
  * A withheld answer becomes void by itself, and no request may get two answers (rule 7 of link.h). */
-static void answer_anew(struct worker *w, struct inbound *inbound, unsigned done, size_t mark, size_t pins)
+static void replace_answers(struct worker *w, struct inbound *inbound, unsigned done, size_t mark, size_t pins)
 {
     const struct conn *waits;
 
@@ -657,7 +657,7 @@ static unsigned execute_batch(struct worker *w, struct inbound *inbound, struct 
     enter(w, &inbound->spare->session);
     done = execute(w, inbound, in, alive);
     if ((is_void = batch_is_void(w, true)))
-        answer_anew(w, inbound, done, mark, pins);
+        replace_answers(w, inbound, done, mark, pins);
     (void)batch_leave(w, true, is_void);
     counter_add(x->counters, forward_served, done);
     return done;

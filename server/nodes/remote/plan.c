@@ -26,7 +26,7 @@ struct plan plan_at(uint16_t node)
 struct plan plan_refuse(struct exec *x, const char *why)
 {
     reply_error(x, "%s", why);
-    transaction_spoil(x->session);
+    transaction_mark_aborted(x->session);
     return (struct plan){.where = PLAN_REFUSED};
 }
 
@@ -122,7 +122,7 @@ static struct plan plan_in_multi(struct exec *x, const struct command *command, 
                 command->asks == ASK_ALL_AGREED
                     ? ""
                     : ", or use the cluster-client-port, where it means that node alone");
-    transaction_spoil(x->session);
+    transaction_mark_aborted(x->session);
     return (struct plan){.where = PLAN_REFUSED};
 }
 
@@ -208,9 +208,9 @@ static struct plan plan_of(struct exec *x, struct entry *e, bool was_sent)
 }
 
 /* The joint node may have refused the request because it does not have this key any more. */
-static void doubt(void *x, struct slice name)
+static void recheck(void *x, struct slice name)
 {
-    hooks.joint_doubt(x, name);
+    hooks.joint_recheck(x, name);
 }
 
 /* Returns true if forward.c has to end a request that it has begun, even if the keys are here now. The
@@ -241,7 +241,7 @@ static struct plan choose(struct exec *x, struct entry *e)
     if (f != NULL && stays_forwarded(x, e))
         return (struct plan){.where = PLAN_NODE, .of_one_key = f->of_one_key};
     if (f != NULL && f->ask->tries > 0)
-        keys_each(x, e->command, &e->request, doubt, x);
+        keys_each(x, e->command, &e->request, recheck, x);
     if ((x->session->holding & HOLDS_SPLIT_TAG) && !keys_of_script_are_split(x, e->command, &e->request))
         x->session->holding &= ~(unsigned)(HOLDS_JOINT | HOLDS_SPLIT_TAG);
     plan = plan_of(x, e, f != NULL);

@@ -250,7 +250,7 @@ struct plan plan_of_transaction(struct exec *x)
     const char *why;
     uint16_t node;
 
-    if (!(x->session->modes & SESSION_MULTI) || t->spoilt)
+    if (!(x->session->modes & SESSION_MULTI) || t->is_aborted)
         return (struct plan){.where = PLAN_HERE};
     expected_follow(x, t);
     if (keys_are_broken(x, t))

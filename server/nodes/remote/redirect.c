@@ -68,7 +68,7 @@ static struct plan refuse(struct exec *x, const struct entry *e, const struct ke
         reply_not_served(x, e);
     else
         reply_moved(x, place->slot, &x->worker->routes.routes->view->members[place->holder]);
-    transaction_spoil(x->session);
+    transaction_mark_aborted(x->session);
     return (struct plan){.where = PLAN_REFUSED};
 }
 
@@ -87,7 +87,7 @@ static void take_home(struct exec *x, const struct command *command, const struc
     if (!place->joint_keys || (place->holder == ROUTE_HERE && !place->many_holders))
         return;
     for (uint32_t n = 0; n < keys_count(keys); n++)
-        hooks.joint_doubt(x, rq->argv[keys_word(keys, n)]);
+        hooks.joint_recheck(x, rq->argv[keys_word(keys, n)]);
     place->holder = ROUTE_NOBODY;
 }
 
@@ -104,7 +104,7 @@ static struct plan plan_of_exec(struct exec *x, const struct entry *e)
     struct transaction *t = x->session->transaction;
     struct key_place place = {0};
 
-    if (!in_multi(x) || t->spoilt || keys_are_broken(x, t))
+    if (!in_multi(x) || t->is_aborted || keys_are_broken(x, t))
         return (struct plan){.where = PLAN_HERE};
     for (const struct queued *q = t->first; q != NULL; q = q->next) {
         IN_DB_OF(x, q);

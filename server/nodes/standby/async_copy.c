@@ -31,7 +31,7 @@ enum {
     SHORT_MS = 4000, /* an item that lives no longer is not worth a copy */
     CHANGED_MS = 1000,
     CHANGED_BYTES = 64 * 1024,
-    LACKING_MS = 4000, /* until lacking copies are made again. It doubles with each vain attempt */
+    LACKING_MS = 4000, /* until lacking copies are made again. It doubles with each failed attempt */
     LACKING_DOUBLINGS = 7,
     BACKLOG_BYTES = 256 * 1024, /* so that replies do not wait behind copies */
 };

@@ -3,9 +3,9 @@
  * All nodes execute these commands, each at its own time. This node must not apply its own drop to an open
  * replica, because the holder may have written the key again since. The replica gets the drop through the
  * feed. But the holder may be dead, or may have fenced this standby. So this node remembers its own drop as
- * *doubtful*, and applies it if it closes the replica while the doubt lasts. If the list becomes too long, it
- * closes the replica early. The replica stays valid unless the holder returns, which then has to fence this
- * standby. */
+ * *unconfirmed*, and applies it if it closes the replica in the meantime. If the list becomes too long,
+ * it closes the replica early. The replica stays valid unless the holder returns, which then has to fence
+ * this standby. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -23,13 +23,13 @@
 
 enum {
     SAME_MS = 5000, /* two nodes execute the same command within this time */
-    DOUBTFUL_BYTES = 1 << 20,
-    UNCONFIRMED_BYTES_MAX = 8 * DOUBTFUL_BYTES, /* the standby's thread may be too busy to close the replica */
+    UNCONFIRMED_BYTES = 1 << 20,
+    UNCONFIRMED_BYTES_MAX = 8 * UNCONFIRMED_BYTES, /* the standby's thread may be too busy to close the replica */
     NOTED_BYTES = 16 * 1024, /* a longer list is left to a scan, so that it does not fill the store's notes */
 };
 
-struct doubtful_drop {
-    struct doubtful_drop *next, *prev;
+struct unconfirmed_drop {
+    struct unconfirmed_drop *next, *prev;
     uint64_t hash;
     int64_t ms; /* on the clock of items */
     size_t bytes;
@@ -56,7 +56,7 @@ static bool apply(struct server *server, unsigned owner, unsigned db, const stru
     return true;
 }
 
-static void forget(struct replica *replica, struct doubtful_drop *d)
+static void forget(struct replica *replica, struct unconfirmed_drop *d)
 {
     DL_DELETE(replica->drops, d);
     replica->drops_bytes -= d->bytes;
@@ -83,7 +83,7 @@ static void begin_scan(struct replica *replica)
 {
     struct drop_scan *scan = drop_scan_new(replica->server, replica->owner);
 
-    for (const struct doubtful_drop *d = replica->drops; d != NULL && scan != NULL; d = d->next) {
+    for (const struct unconfirmed_drop *d = replica->drops; d != NULL && scan != NULL; d = d->next) {
         if (d->drop.len == 0)
             hidden_flush(replica->server, replica->owner, d->db);
         else if (!drop_scan_add(scan, &d->drop))
@@ -94,9 +94,9 @@ static void begin_scan(struct replica *replica)
     replica->scan = scan;
 }
 
-void drops_tend(struct replica *replica)
+void drops_maintain(struct replica *replica)
 {
-    if (replica->state == REPLICA_OPEN && replica->drops_bytes > DOUBTFUL_BYTES)
+    if (replica->state == REPLICA_OPEN && replica->drops_bytes > UNCONFIRMED_BYTES)
         replica_set_state(replica, REPLICA_CLOSED);
     if (replica->state != REPLICA_CLOSED || replica->scan != NULL || drops_apply(replica))
         return;
@@ -124,7 +124,7 @@ bool drops_scan(struct replicas *all)
 void drops_came(struct replica *replica, unsigned db, const struct group_drop *drop)
 {
     uint64_t hash = hash_of(db, drop);
-    struct doubtful_drop *d;
+    struct unconfirmed_drop *d;
 
     DL_SEARCH_SCALAR(replica->drops, d, hash, hash);
     if (d != NULL)
@@ -170,15 +170,15 @@ static bool remember(struct replica *replica, unsigned db, const struct group_dr
                      int64_t now_ms)
 {
     unsigned count = drop != NULL ? drop->len : 0;
-    size_t bytes = sizeof(struct doubtful_drop) + count * sizeof(struct slice);
-    struct doubtful_drop *d;
+    size_t bytes = sizeof(struct unconfirmed_drop) + count * sizeof(struct slice);
+    struct unconfirmed_drop *d;
     uint8_t *text;
 
     for (unsigned i = 0; i < count; i++)
         bytes += drop->names[i].len;
     if ((replica->drops != NULL && replica->drops_bytes + bytes > UNCONFIRMED_BYTES_MAX) || (d = malloc(bytes)) == NULL)
         return false;
-    *d = (struct doubtful_drop){.hash = hash, .ms = now_ms, .bytes = bytes, .db = db};
+    *d = (struct unconfirmed_drop){.hash = hash, .ms = now_ms, .bytes = bytes, .db = db};
     if (drop != NULL)
         d->drop = (struct group_drop){.kind = drop->kind, .db = drop->db, .names = d->names, .len = count};
     text = (uint8_t *)&d->names[count];
@@ -234,7 +234,7 @@ void standby_flushed(struct server *server, int db, bool is_local)
         return;
     manifest_note_flush(server, number);
     if (is_local)
-        standby_spoils_source(server, GRANULES_MAX);
+        standby_mark_source_stale(server, GRANULES_MAX);
     if (server->control != NULL)
         control_flushed(server->control);
     hidden_flush(server, HIDDEN_RETENTION, number);

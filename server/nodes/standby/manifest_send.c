@@ -49,7 +49,7 @@ static bool is_empty(const struct manifest_entry *b)
            b->transfer == TRANSFER_NONE;
 }
 
-/* `news` has no granules if nothing has changed. So `opened` and `is_spoilt` may change only before new
+/* `news` has no granules if nothing has changed. So `opened` and `is_source_stale` may change only before new
  * routes, or together with the manifest. */
 static void revise(struct server *server, const struct manifest_news *news)
 {
@@ -68,7 +68,7 @@ static void revise(struct server *server, const struct manifest_news *news)
             flushes_forget(&s->manifest.flushes, g);
         was->transfer = b.transfer;
         b.has_items = b.data_epoch.number > 0 && b.items_id == s->opened[g];
-        if (s->is_spoilt[g])
+        if (s->is_source_stale[g])
             b.source = nobody;
         if (is_same(&b, was))
             continue;
@@ -106,7 +106,7 @@ bool standby_update_manifest(struct server *server, const struct manifest_news *
     return is_known;
 }
 
-void standby_spoils_source(struct server *server, unsigned granule)
+void standby_mark_source_stale(struct server *server, unsigned granule)
 {
     struct standby *s = server->standby;
     bool differs = false;
@@ -115,10 +115,10 @@ void standby_spoils_source(struct server *server, unsigned granule)
         return;
     LOCKED(&s->lock);
     for (unsigned g = 0; g < GRANULES_MAX; g++) {
-        if (!s->has_source[g] || s->is_spoilt[g] || (g != granule && granule != GRANULES_MAX))
+        if (!s->has_source[g] || s->is_source_stale[g] || (g != granule && granule != GRANULES_MAX))
             continue;
-        s->is_spoilt[g] = true;
-        s->spoilt++;
+        s->is_source_stale[g] = true;
+        s->stale_sources++;
         differs |= s->manifest.granules[g].source.boots > 0;
         s->manifest.granules[g].source = nobody;
     }
@@ -239,9 +239,9 @@ static void follow_sources(struct change *c)
     for (unsigned g = 0; g < c->next->view->rules.granules; g++) {
         c->is_new[g] = s->has_source[g] != (c->next->source[g] != NOBODY);
         s->has_source[g] = c->next->source[g] != NOBODY;
-        if (!s->has_source[g] && s->is_spoilt[g]) {
-            s->is_spoilt[g] = false;
-            s->spoilt--;
+        if (!s->has_source[g] && s->is_source_stale[g]) {
+            s->is_source_stale[g] = false;
+            s->stale_sources--;
         }
     }
 }

@@ -36,7 +36,7 @@ static bool misses_donor(const struct standby *s, const struct feed *standby)
         if (flushes_have_any(&s->manifest.flushes, g) && s->manifest.granules[g].source.boots > 0)
             return true;
     }
-    return s->spoilt > 0;
+    return s->stale_sources > 0;
 }
 
 static enum protection_gap stable_gap(struct server *server)

@@ -610,7 +610,7 @@ static void forget_old(struct replicas *all, int64_t now_ms)
 
     for (struct replica *replica = all->all; r != NULL && replica < all->all + HIDDEN_REPLICAS; replica++) {
         replica_follow_losses(replica, r);
-        drops_tend(replica);
+        drops_maintain(replica);
         if ((replica->state == REPLICA_OPEN || replica->state == REPLICA_CLOSED) && !may_stay(replica, r->view, now_ms)) {
             replica_set_state(replica, REPLICA_VOID);
             replica->end = FEED_OVER;
@@ -620,7 +620,7 @@ static void forget_old(struct replicas *all, int64_t now_ms)
 }
 
 /* The loop may still have an event for a connection that another one has closed, so they are freed here. */
-static void tend_feed_conns(struct replicas *all, int64_t now_ms)
+static void sweep_feed_conns(struct replicas *all, int64_t now_ms)
 {
     uint64_t demands = link_demands(all->server);
     struct feed_conn *next;
@@ -655,7 +655,7 @@ static void tick(struct replicas *all)
     }
     forget_old(all, now_ms);
     free_void(all);
-    tend_feed_conns(all, now_ms);
+    sweep_feed_conns(all, now_ms);
 }
 
 /* ---- the thread ---- */

@@ -52,7 +52,7 @@ struct replica {
     } aside;
 
     /* ---- drops.c ---- */
-    struct doubtful_drop *drops;
+    struct unconfirmed_drop *drops;
     size_t drops_bytes;
     struct drop_scan *scan; /* applies drops that have left the list. Only the standby's thread changes it */
     struct recent_drop {
@@ -117,7 +117,7 @@ void drops_heard(struct replica *replica, int64_t sent_ms);
 bool drops_apply(struct replica *replica);
 /* For the standby's thread: closes a replica with too many such drops, and begins the scan if one is
  * needed. */
-void drops_tend(struct replica *replica);
+void drops_maintain(struct replica *replica);
 void drops_forget(struct replica *replica);
 /* For the standby's thread, without the lock: continues all scans. Returns true if some are not finished. */
 bool drops_scan(struct replicas *replicas);

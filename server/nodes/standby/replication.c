@@ -139,7 +139,7 @@ static void defer_fence(struct worker *w, struct feed *older)
         feed_end(other_than(s, older));
     if (s->deferred_ms == 0)
         s->deferred_ms = w->ticks_ms;
-    s->doubted_ms = w->ticks_ms;
+    s->death_uncertain_ms = w->ticks_ms;
     fence_set_state(s, FENCING_AWAITS_SYNC);
 }
 
@@ -377,8 +377,8 @@ static void end_futile_deferral(struct worker *w, const struct routes *r)
     uint16_t failed = view_find(r->view, &old->standby_node.id);
 
     if (!s->has_quorum || view_lives(r->view, failed))
-        s->doubted_ms = w->ticks_ms;
-    if (w->ticks_ms - s->doubted_ms < DEAD_LEASES * (int64_t)w->server->options.cluster_lease_ms ||
+        s->death_uncertain_ms = w->ticks_ms;
+    if (w->ticks_ms - s->death_uncertain_ms < DEAD_LEASES * (int64_t)w->server->options.cluster_lease_ms ||
         (works(next) && next->is_greeted) || has_other_candidate(w->server, r))
         return;
     log_event(LOG_LEVEL_WARNING, "standby_not_replaced",
@@ -541,7 +541,7 @@ void replication_tick(struct worker *w)
         return;
     s->is_mixed = is_mixed(w->server, r);
     if (has_paused)
-        s->doubted_ms = w->ticks_ms;
+        s->death_uncertain_ms = w->ticks_ms;
     if (s->fencing == FENCING_AWAITS_SYNC)
         end_futile_deferral(w, r);
     if (s->successor == NULL)

@@ -57,7 +57,7 @@ void standby_dropped(struct server *server, const struct group_drop *drop);
 bool standby_replicates(const struct server *server, struct slice name);
 void standby_bring(struct worker *worker, const struct key *key);
 void standby_retain(struct worker *worker, const struct key *key);
-void standby_spoils_source(struct server *server, unsigned granule);
+void standby_mark_source_stale(struct server *server, unsigned granule);
 void standby_on_no_room(struct server *server);
 /* An item of a hidden database has expired. Its shard is locked. */
 void standby_on_hidden_expiry(struct server *server, uint8_t db, struct slice name);

@@ -36,7 +36,7 @@ struct standby {
     struct feed feeds[FEEDS];
     enum fence_state fencing;
     int64_t deferred_ms; /* since when a fence is deferred although there is a quorum; 0: none is deferred */
-    int64_t doubted_ms;  /* when the death of the failed standby was last in doubt */
+    int64_t death_uncertain_ms;  /* when the death of the failed standby was last in doubt */
     struct feed *successor;   /* the second feed with a manifest, while the standby is replaced */
     bool has_passed_manifest; /* its barrier is behind that manifest */
     struct cooldown cooldown[COOLDOWNS];
@@ -55,8 +55,8 @@ struct standby {
     uint64_t recovered_group;            /* of the journal, at the same moment */
     uint32_t opened[GRANULES_MAX];       /* the `items_id` with which this node has last served each granule */
     bool has_source[GRANULES_MAX];
-    bool is_spoilt[GRANULES_MAX]; /* the standby must not pull from the source */
-    unsigned spoilt;              /* how many are */
+    bool is_source_stale[GRANULES_MAX]; /* the standby must not pull from the source */
+    unsigned stale_sources;              /* how many are */
     struct store_local *local;    /* for the control thread */
 
     /* ---- protection_state.c ---- */

@@ -262,7 +262,7 @@ static void cancel(struct backend *backend, struct origin_call *call)
 {
     struct http *h = (struct http *)backend;
 
-    http_host_doubt(h->host);
+    http_host_refresh_soon(h->host);
     exchange_free(call->handle);
 }
 
@@ -311,7 +311,7 @@ static void finish(struct exchange *e, CURLcode code)
     } else if (ask_as_it_is(e, code)) {
         return;
     } else {
-        http_host_doubt(e->http->host);
+        http_host_refresh_soon(e->http->host);
         answer.kind = is_final(e, code) ? ANSWER_REFUSED : ANSWER_FAILED;
         answer.why = e->too_long           ? "its answer is longer than max-item-size"
                      : e->error[0] != '\0' ? e->error

@@ -13,7 +13,7 @@
 
 enum {
     GOOD_MS = 60000,
-    DOUBTED_MS = 1000, /* after a failure, look up the name at most once in this time */
+    AFTER_FAILURE_MS = 1000, /* after a failure, look up the name at most once in this time */
     WHY_MAX = 256,
 #if LIBCURL_VERSION_NUM < 0x073b00 /* version 7.59 */
     ADDRESSES_MAX = 1,
@@ -111,10 +111,10 @@ const char *http_host_addresses(struct http_host *h, const char **why)
     return h->addresses;
 }
 
-void http_host_doubt(struct http_host *h)
+void http_host_refresh_soon(struct http_host *h)
 {
     if (h != NULL)
-        h->good_ms = DOUBTED_MS;
+        h->good_ms = AFTER_FAILURE_MS;
 }
 
 #endif

@@ -19,6 +19,6 @@ void http_host_free(struct http_host **host);
  * returns NULL, *why is the reason. If *why is NULL, too, a lookup is running, and done() will be called. */
 const char *http_host_addresses(struct http_host *host, const char **why);
 /* A request has failed, so the name may belong to another machine by now. `host` may be NULL. */
-void http_host_doubt(struct http_host *host);
+void http_host_refresh_soon(struct http_host *host);
 
 #endif

@@ -197,16 +197,16 @@ static bool uses_current(struct store *store, const struct trainer *t)
 static bool tidy(struct store *store, struct trainer *t)
 {
     uint64_t bytes = 0;
-    bool others = false, was_in_vain = false;
+    bool others = false, has_failed = false;
 
     /* If there is a new item in the meantime, prepare() adopts them again. */
     if (t->current.common != NULL && has_lost_all_items(store)) {
-        was_in_vain = has_failures(store);
+        has_failed = has_failures(store);
         adopt(store, &(struct dictionaries){0}, false);
     }
     if (t->current.common != NULL && !uses_current(store, t)) { /* all items are gone, so begin again */
         t->current = (struct dictionaries){0};
-        if (!was_in_vain) /* otherwise, each round would train for the same values again */
+        if (!has_failed) /* otherwise, each round would train for the same values again */
             t->items = 0;
     }
     for (unsigned n = 1; n < PACK_NUMBERS; n++) {
@@ -252,7 +252,7 @@ static size_t limit_of_copies(struct store *store, struct shard *s)
 }
 
 /* The caller holds the lock. */
-static void tend_copies(struct store *store)
+static void review_copies(struct store *store)
 {
     for (uint32_t i = 0; i < store->shards_len && store->training.has_packers; i++)
         plain_copies_round(store->shards[i].packing.copies, limit_of_copies(store, &store->shards[i]));
@@ -516,7 +516,7 @@ static bool prepare(struct store *store, struct trainer *t, const struct load *l
     bool is_time = t->current.common != NULL || store->training.is_early || load->keep_is_short ||
                    load->weight > load->capacity / 100 * NEARLY_FULL;
 
-    tend_copies(store);
+    review_copies(store);
     /* Until all values are packed with the current dictionaries, these are not replaced. */
     ready = !tidy(store, t) && (mode == PACK_ALWAYS || (mode == PACK_WHEN_FULL && is_time));
     if (mode != PACK_NEVER && t->current.common != NULL)

@@ -51,13 +51,13 @@ static double misses_in(struct window in, unsigned cache)
 static struct advise_estimate estimate(struct window late, struct window early, unsigned cache)
 {
     double misses = misses_in(late, cache),
-           doubt = share_of_reads(late, GAIN(late, sampled.caches[cache].doubtful));
+           uncertainty = share_of_reads(late, GAIN(late, sampled.caches[cache].uncertain));
     double excess = misses - counted_in(late), learnt = misses_in(early, cache) - counted_in(early) - excess;
 
     if (late.to->fill_levels[cache % ADVISE_SIZES] >= 1)
-        doubt = fmax(doubt, cache == SIZE_NOW ? fmin(learnt, excess) : learnt);
-    doubt = fmin(doubt, misses);
-    return (struct advise_estimate){misses, doubt > sizing_tolerance(misses) ? doubt : 0};
+        uncertainty = fmax(uncertainty, cache == SIZE_NOW ? fmin(learnt, excess) : learnt);
+    uncertainty = fmin(uncertainty, misses);
+    return (struct advise_estimate){misses, uncertainty > sizing_tolerance(misses) ? uncertainty : 0};
 }
 
 static bool is_possible(const struct advise_watch *w, unsigned size)
@@ -75,10 +75,10 @@ static struct advise_row make_row(const struct advise_watch *w, struct window la
     struct advise_row row = {.is_possible = is_possible(w, size), .usual = estimate(late, early, size)};
 
     row.best = row.usual;
-    for (unsigned policy = 1; policy < w->policy_count && row.usual.doubt == 0; policy++) {
+    for (unsigned policy = 1; policy < w->policy_count && row.usual.uncertainty == 0; policy++) {
         struct advise_estimate rival = estimate(late, early, policy * ADVISE_SIZES + size);
 
-        if (rival.doubt == 0 &&
+        if (rival.uncertainty == 0 &&
             rival.misses < fmin(row.best.misses, WORTH_A_CHANGE * row.usual.misses - sizing_tolerance(0))) {
             row.best = rival;
             row.best_policy = policy;
@@ -94,7 +94,7 @@ static bool is_safe(const struct advise_watch *w, const struct advise_judgement 
     const struct advise_row *row = &j->rows[size];
     bool holds_all = true;
 
-    if (!row->is_possible || row->best.doubt > 0)
+    if (!row->is_possible || row->best.uncertainty > 0)
         return false;
     if (size >= SIZE_NOW)
         return true;
@@ -146,7 +146,7 @@ static enum advise_verdict verdict_of(struct window late, struct advise_judgemen
         return ADVISE_NODES_FILLING;
     }
     for (unsigned size = SIZE_HALF; size <= SIZE_TWICE; size++)
-        if (j->rows[size].is_possible && j->rows[size].usual.doubt > 0)
+        if (j->rows[size].is_possible && j->rows[size].usual.uncertainty > 0)
             j->seconds_more = fmax(j->seconds_more, seconds_until_warm(late, late.to->fill_levels[size],
                                                                        GAIN(late, fill_levels[size])));
     if (j->seconds_more > 0)

@@ -68,10 +68,10 @@ static void print_table(const struct advise_watch *w, const struct advise_judgem
             continue;
         snprintf(text[0], ADVICE_TEXT_MAX, "%s%.0fmb", size == SIZE_NOW ? "(now) " : "",
                  megabytes(w->nodes, size));
-        sizing_misses_text(row->usual.misses, row->usual.doubt, text[1]);
+        sizing_misses_text(row->usual.misses, row->usual.uncertainty, text[1]);
         snprintf(text[2], ADVICE_TEXT_MAX, "%s",
                  w->scope == SHADOW_EVICTS_NONE ? "-" : w->policies[row->best_policy]->name);
-        sizing_misses_text(row->best.misses, row->best.doubt, text[3]);
+        sizing_misses_text(row->best.misses, row->best.uncertainty, text[3]);
         sizing_queries_text(row->best.misses * j->reads_per_s, text[4]);
         if (size == j->chosen && j->verdict == ADVISE_READY)
             table.chosen = table.rows;
@@ -103,7 +103,7 @@ static void print_notes(const struct advise_watch *w, const struct advise_judgem
 static void print_settings(const struct advise_watch *w, const struct advise_judgement *j)
 {
     unsigned policy = j->rows[j->chosen].best_policy;
-    bool is_open = j->chosen + 1 == ADVISE_SIZES || j->rows[j->chosen + 1].best.doubt > 0;
+    bool is_open = j->chosen + 1 == ADVISE_SIZES || j->rows[j->chosen + 1].best.uncertainty > 0;
 
     printf("\nLines for corral.conf, for the marked row%s:\n\n",
            is_open ? ". More memory may help further" : "");

@@ -107,7 +107,7 @@ static void add_node_to(struct advise_moment *sum, const struct watched_node *n)
     sum->sampled.field_misses += counts->field_misses;
     for (unsigned i = 0; i < MODEL_CACHES_MAX; i++) {
         sum->sampled.caches[i].misses += counts->caches[i].misses;
-        sum->sampled.caches[i].doubtful += counts->caches[i].doubtful;
+        sum->sampled.caches[i].uncertain += counts->caches[i].uncertain;
     }
     for (unsigned size = 0; size < ADVISE_SIZES; size++)
         sum->fill_levels[size] = fmin(sum->fill_levels[size], cache_model_fill_level(n->model, size));

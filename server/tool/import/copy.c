@@ -241,5 +241,5 @@ bool pair_finish(struct pair *pair)
     if (!catch_up(pair) || !pair_compare(pair) || !catch_up(pair))
         return false;
     pair->is_last_look = true;
-    return mirror_set(pair, &pair->doubts) && !is_stopped(pair) && !pair_has_changes(pair);
+    return mirror_set(pair, &pair->unexplained) && !is_stopped(pair) && !pair_has_changes(pair);
 }

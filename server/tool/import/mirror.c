@@ -390,7 +390,7 @@ static void write_all(struct batch *b)
 
 /* ---- deciding ---- */
 
-static void doubt(struct batch *b, struct job *job)
+static void note_unexplained(struct batch *b, struct job *job)
 {
     const char *what = job->known->kept                    ? "was here already, and may have another value"
                        : job->is[KNOWN_HERE].digest == 0   ? "is missing at this node"
@@ -401,7 +401,7 @@ static void doubt(struct batch *b, struct job *job)
     if (b->pair->is_last_look)
         pair_report(b->pair, "the key %s of database %d %s", LOG_TEXT(job->key), b->db, what);
     else
-        key_set_add(&b->pair->doubts, b->db, job->key);
+        key_set_add(&b->pair->unexplained, b->db, job->key);
 }
 
 static void keep(struct batch *b, struct job *job)
@@ -435,14 +435,14 @@ static void decide(struct batch *b, struct job *job)
         if (job->is[KNOWN_HERE].digest != 0) /* it has survived a restart */
             job->known->lost = false;
         if (job->known->kept)
-            doubt(b, job);
+            note_unexplained(b, job);
         else if (!job->known->parted)
             forget_events(job->known);
         return;
     case VERDICT_WAIT: return;
     case VERDICT_AGREE: settle(job); return;
     case VERDICT_KEEP: keep(b, job); return;
-    case VERDICT_DOUBT: doubt(b, job); return;
+    case VERDICT_UNEXPLAINED: note_unexplained(b, job); return;
     case VERDICT_HOLD: hold(b, job); return;
     case VERDICT_BACK: job->to = &pair->source; return;
     case VERDICT_COPY:

@@ -123,7 +123,7 @@ static enum verdict of_change_here(const struct known_key *key, const struct sum
         return clash;
     if (client_was_here(key, &is[KNOWN_HERE], s))
         return key->lost && is[KNOWN_SOURCE].digest != 0 ? VERDICT_HOLD : VERDICT_BACK;
-    return s->missed[KNOWN_HERE] && is[KNOWN_SOURCE].digest != 0 ? clash : VERDICT_DOUBT;
+    return s->missed[KNOWN_HERE] && is[KNOWN_SOURCE].digest != 0 ? clash : VERDICT_UNEXPLAINED;
 }
 
 /* The key is missing at this server, and the other one has the value that was last copied. */
@@ -133,7 +133,7 @@ static enum verdict of_vanished(enum known_side side, const struct known_key *ke
         return side == KNOWN_HERE ? VERDICT_COPY : VERDICT_BACK;
     if (side == KNOWN_HERE && s->missed[KNOWN_HERE])
         return VERDICT_COPY;
-    return key->at[side].evicted && !key->at[side].written ? VERDICT_LEAVE : VERDICT_DOUBT;
+    return key->at[side].evicted && !key->at[side].written ? VERDICT_LEAVE : VERDICT_UNEXPLAINED;
 }
 
 /* Other changes at both servers clash even if the results are equal: two clients may have incremented the

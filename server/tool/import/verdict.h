@@ -42,7 +42,7 @@ enum verdict {
     VERDICT_OVERRULE, /* like VERDICT_COPY, but a change at the node is lost */
     VERDICT_PART,     /* rule 4 */
     VERDICT_HOLD,     /* rule 5 */
-    VERDICT_DOUBT,    /* the servers differ, and no event has said why yet */
+    VERDICT_UNEXPLAINED,    /* the servers differ, and no event has said why yet */
 };
 enum verdict verdict_of(const struct known_key *key, const struct summary is[KNOWN_SIDES],
                         const struct situation *situation);

@@ -296,7 +296,7 @@ static void send_patiently(struct database *d, const struct out *names)
 {
     struct upload *u = d->upload;
 
-    d->may_wait = u->vain_waits < FAILED_WAITS_MAX;
+    d->may_wait = u->failed_waits < FAILED_WAITS_MAX;
     send_names(d, names, !d->adds_suffix);
     for (int pause_ms = PAUSE_FIRST_MS; d->waiting.len > 0 || d->waiting.failed;) {
         struct out again = d->waiting;
@@ -307,7 +307,7 @@ static void send_patiently(struct database *d, const struct out *names)
         poll(NULL, 0, pause_ms);
         send_names(d, &again, false);
         out_free(&again);
-        u->vain_waits += !d->may_wait && u->refused > refused;
+        u->failed_waits += !d->may_wait && u->refused > refused;
         pause_ms = u->keys > keys ? PAUSE_FIRST_MS : 2 * pause_ms;
     }
 }

@@ -37,7 +37,7 @@ void joint_renew(struct worker *w, uint16_t home, const struct clock_sample *now
     if (!joint_keys_should_renew(w->server->joint_keys, &w->routes.routes->view->members[home].id, now) ||
         (q = question_new(w, home, joint_keys_process(w->server->joint_keys))) == NULL)
         return;
-    (void)joint_ask(q, URGE_REQUEST);
+    (void)joint_ask(q, PRIORITY_REQUEST);
 }
 
 uint16_t joint_place(struct worker *w, uint8_t db, struct slice name, uint16_t holder)
@@ -359,7 +359,7 @@ static void take_in(struct worker *w, void *arg, const struct call_answer *answe
         if (here && host == 0)
             hooks.on_missing_note(w->server, &key);
         if (!here && q->host != 0 && answer->end == CALL_ANSWERED && (!valid || what <= TAKEN_WIRE_ITEM))
-            move_doubt_all(w->server); /* so the home keeps the item */
+            move_mark_all_uncertain(w->server); /* so the home keeps the item */
     }
 }
 
@@ -377,11 +377,11 @@ static void end_join(void *arg)
     question_free(q);
 }
 
-uint64_t joint_ask(struct question *q, enum move_urge urge)
+uint64_t joint_ask(struct question *q, enum move_priority priority)
 {
     uint64_t move = question_send(q, (struct move_options){.kind = PEER_JOIN,
-                                                           .urge = urge,
-                                                           .is_awaited = urge == URGE_UTMOST,
+                                                           .priority = priority,
+                                                           .is_awaited = priority == PRIORITY_CRITICAL,
                                                            .store = take_in,
                                                            .done = end_join});
 
@@ -405,7 +405,7 @@ struct search joint_look_for_all(struct exec *x, const struct command *c, const 
     for (struct question *q; (q = s.questions) != NULL;) {
         s.questions = q->next;
         if (q->len > JOINT_PROCESS_BYTES)
-            (void)joint_ask(q, URGE_REQUEST);
+            (void)joint_ask(q, PRIORITY_REQUEST);
         else
             question_free(q);
     }
@@ -525,7 +525,7 @@ static bool executes_nothing(struct exec *x, const struct command *c)
     struct transaction *t = x->session->transaction;
 
     return c->asks == ASK_BY_QUEUE && t != NULL &&
-           (!(x->session->modes & SESSION_MULTI) || t->spoilt || watch_is_broken(x, &t->watched));
+           (!(x->session->modes & SESSION_MULTI) || t->is_aborted || watch_is_broken(x, &t->watched));
 }
 
 /* Returns true if a watched key has left since EXEC got its plan, and a new plan would follow it. */
@@ -533,7 +533,7 @@ static bool lacks_watched_key(const struct exec *x)
 {
     const struct session *s = x->session;
 
-    return (s->modes & SESSION_MULTI) && s->transaction->watched.has_left && !s->transaction->spoilt &&
+    return (s->modes & SESSION_MULTI) && s->transaction->watched.has_left && !s->transaction->is_aborted &&
            !s->redirects && s->gather == NULL && !routes_all_here(x->server, x->worker->routes.routes);
 }
 

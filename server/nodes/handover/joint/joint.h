@@ -49,7 +49,7 @@ bool joint_node(struct worker *worker, uint16_t *node);
  * that are away then. */
 bool joint_is_out_of_reach(struct worker *worker);
 /* A request for a key of this node failed at the joint node. If that has the key no longer, it comes back. */
-void joint_doubt(struct exec *x, struct slice name);
+void joint_recheck(struct exec *x, struct slice name);
 
 /* At the joint node: returns true if all keys of the request are here. Otherwise the request waits for them,
  * or was refused. For EXEC, the keys are those of the queued requests. */

@@ -121,7 +121,7 @@ static void take_noted(struct question *q, const struct key *key, uint64_t numbe
                                                                            : COMES_BACK;
 
     if (routes_holder(w->routes.routes, slot_of_key(key_slice(key))) != ROUTE_HERE) {
-        move_doubt_all(w->server); /* so the joint node keeps the item */
+        move_mark_all_uncertain(w->server); /* so the joint node keeps the item */
         joint_keys_on_not_back(j, key->db, key_slice(key), false, w->steady);
     } else if (joint_keys_awaits(j, key->db, key_slice(key), number)) {
         q->ends_stays = true;
@@ -197,12 +197,12 @@ static void end_noted_back(void *arg)
 }
 
 /* While granules move or a node stops, the keys cannot stay away. */
-static enum move_urge urge_to_return(const struct worker *w)
+static enum move_priority return_priority(const struct worker *w)
 {
     const struct view *view = w->routes.routes->view;
 
-    return view->moving > 0 || view->owner[0] == NOBODY || control_drains(w->server->control) ? URGE_UTMOST
-                                                                                              : URGE_REQUEST;
+    return view->moving > 0 || view->owner[0] == NOBODY || control_drains(w->server->control) ? PRIORITY_CRITICAL
+                                                                                              : PRIORITY_REQUEST;
 }
 
 static void call_back(struct worker *w, bool is_noted)
@@ -219,7 +219,7 @@ static void call_back(struct worker *w, bool is_noted)
         c.question = NULL;
         if (q == NULL)
             return;
-        options.urge = urge_to_return(w);
+        options.priority = return_priority(w);
         options.is_awaited = joint_keys_has_priority(w->server->joint_keys, WAITER_FLUSH_HERE, w->steady);
         *under_way += is_noted;
         if (question_send(q, options) != 0)
@@ -278,7 +278,7 @@ void joint_call_back_here(struct worker *w)
     }
 }
 
-void joint_doubt(struct exec *x, struct slice name)
+void joint_recheck(struct exec *x, struct slice name)
 {
     if (!joint_keys_in_slot(x->server->joint_keys, slot_of_key(name)))
         return;

@@ -112,7 +112,7 @@ void joint_ask_for(struct search *s, uint16_t home, struct slice name);
 struct search joint_look_for_all(struct exec *x, const struct command *c, const struct request *rq,
                                  struct read_ahead *ahead);
 /* Sends a JOIN, or ends it at once if that is impossible. Returns the number of its move, or 0. */
-uint64_t joint_ask(struct question *q, enum move_urge urge);
+uint64_t joint_ask(struct question *q, enum move_priority priority);
 /* Asks a home for a longer grant, if it ends soon. */
 void joint_renew(struct worker *w, uint16_t home, const struct clock_sample *now);
 

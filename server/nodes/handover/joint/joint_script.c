@@ -86,7 +86,7 @@ static uint64_t ask_and_await(struct bringing *b, struct question *questions)
         uint16_t member = q->member;
 
         next = q->next;
-        await_move(b, joint_ask(q, URGE_UTMOST), member);
+        await_move(b, joint_ask(q, PRIORITY_CRITICAL), member);
     }
     return counters->joined_keys_taken - before;
 }

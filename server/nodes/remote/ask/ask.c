@@ -169,7 +169,7 @@ static void on_done(void *arg, struct call *call, const struct call_answer *answ
         wait_budget_charge_at(budget, call->began, w->steady, timeout);
     if (has_stalled(call, w->steady))
         wait_budget_charge_at(budget, call->began, w->steady, timeout);
-    if (a->waits_there && !a->cut_off && !call_was_doubted(call, answer))
+    if (a->waits_there && !a->cut_off && !call_peer_is_suspect(call, answer))
         a->deadline = after(w->steady, timeout);
     if (a->through)
         budget->has_failed_detour = answer->end == CALL_LOST ||

@@ -84,7 +84,7 @@ static struct call *call_transaction(struct exec *x, uint16_t node, const struct
 /* Returns after what time without any news the request is sent again, perhaps by a detour. 0: not before
  * its time is over. This is only possible if the request may be executed twice, and if no other request
  * was sent after it. Otherwise, the repeated request could be executed after that later one. */
-static uint32_t doubt_of(const struct exec *x, const struct forward *f)
+static uint32_t silence_timeout_of(const struct exec *x, const struct forward *f)
 {
     const struct queue *q = x->session->queue;
 
@@ -94,7 +94,7 @@ static uint32_t doubt_of(const struct exec *x, const struct forward *f)
 }
 
 static void send(struct exec *x, const struct forward *f, const struct entry *e, const struct key *key,
-                 uint16_t node, uint32_t doubt_ms, uint8_t marks)
+                 uint16_t node, uint32_t silence_timeout_ms, uint8_t marks)
 {
     struct ask *a = f->ask;
     struct call_options o;
@@ -105,7 +105,7 @@ static void send(struct exec *x, const struct forward *f, const struct entry *e,
 
     o = ask_options(x, a, is_transaction(e) ? PEER_TRANSACTION : PEER_REQUEST);
     x->session->forwarded_lease |= e->command->leases;
-    o.doubt_ms = doubt_ms;
+    o.silence_timeout_ms = silence_timeout_ms;
     o.marks |= marks;
     o.probes = !blocks;
     if (max_wait_of(x, f, e, key) != MAX_WAIT_FULL)
@@ -409,7 +409,7 @@ static bool send_or_pause(struct exec *x, struct forward *f, const struct entry 
             a->look = late_delete_turn(x->worker);
     } else if (a->version != version || !is_before(x->steady, a->look)) {
         a->repeats = forward_repeats(x, flags_of(e));
-        send(x, f, e, key, node, doubt_of(x, f), 0);
+        send(x, f, e, key, node, silence_timeout_of(x, f), 0);
     }
     if (a->state == ASK_OPEN && is_before(x->steady, end) && is_before(end, a->look))
         a->look = end;

@@ -24,7 +24,7 @@ enum {
     SENT_MAX = 512,
     LINK_SHARE = 4, /* hints use at most this fraction of the calls and of a link's buffer */
     RETRY_MS = 50,
-    DOUBT_MS = 500,
+    SILENCE_TIMEOUT_MS = 500,
     ALONE_MS = 60000, /* how long a hint for a key of this node waits for another node; see find_relay() */
     FREEZE_MS = 1100, /* even an idle worker has a turn more often */
     BACKLOG_MS = 200  /* after a freeze, the worker needs this long to read what has arrived meanwhile */
@@ -249,9 +249,9 @@ static unsigned sent_max(const struct hints *all)
 }
 
 /* Attempts that will probably time out leave half of the calls to the others. */
-static bool has_room(const struct hints *all, const struct link *l, bool is_doubtful)
+static bool has_room(const struct hints *all, const struct link *l, bool is_uncertain)
 {
-    return all->sent < sent_max(all) / (is_doubtful ? 2 : 1) &&
+    return all->sent < sent_max(all) / (is_uncertain ? 2 : 1) &&
            out_pending(&l->out) < option_live(all->worker->exec.options, cluster_link_buffer) / LINK_SHARE;
 }
 
@@ -262,7 +262,7 @@ struct call_options hints_call_options(const struct worker *w, uint8_t db, bool 
                                  .db = db,
                                  .max_wait_ms =
                                      (uint32_t)option_live(w->exec.options, cluster_forward_timeout),
-                                 .doubt_ms = was_late ? 0 : DOUBT_MS,
+                                 .silence_timeout_ms = was_late ? 0 : SILENCE_TIMEOUT_MS,
                                  .probes = true,
                                  .told = on_told};
 }
@@ -575,7 +575,7 @@ static bool visit_deletes(struct exec *x, const struct command *c, const struct 
         return false;
     if (c->asks != ASK_BY_QUEUE)
         return visit(x, t->db, c, rq);
-    for (const struct queued *q = t->first; q != NULL && !t->spoilt; q = q->next)
+    for (const struct queued *q = t->first; q != NULL && !t->is_aborted; q = q->next)
         is_noted |= visit(x, q->db, q->command, &q->request);
     return is_noted;
 }

@@ -16,7 +16,7 @@ static bool only_deletes(const struct session *s, const struct entry *e)
 {
     const struct transaction *t = s->transaction;
 
-    return e->command->asks != ASK_BY_QUEUE || (t != NULL && !t->spoilt && t->watched.len == 0 &&
+    return e->command->asks != ASK_BY_QUEUE || (t != NULL && !t->is_aborted && t->watched.len == 0 &&
                                                 t->expected == NULL && !transaction_has(t, is_no_delete));
 }
 

@@ -126,7 +126,7 @@ static bool is_in_doubt(const struct exec *x, const struct knowledge *k)
     const struct unconfirmed_writes *u = &s->unconfirmed;
     int64_t lapsed_ms = atomic_load(&x->server->serving.lapsed_ms);
 
-    if (u->nodes == 0 && u->doubted == s->journal_seen + 1)
+    if (u->nodes == 0 && u->in_doubt_at == s->journal_seen + 1)
         return true;
     if (u->own_since.ms != 0 && lapsed_ms >= u->own_since.ms)
         return true;

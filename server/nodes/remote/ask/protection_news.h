@@ -12,7 +12,7 @@
  * 3. A node that does not know the message is not protected.
  * 4. If the client has written at other nodes, and any node has crashed or lost a serving lease since then,
  *    the writes are in doubt. So are its writes at this node, if this one has lost a lease since.
- * 5. A doubt lasts until the client's next write, so that a WAIT that is repeated gets the same answer. */
+ * 5. They stay in doubt until the client's next write, so that a repeated WAIT gets the same answer. */
 #ifndef CORRAL_PROTECTION_NEWS_H
 #define CORRAL_PROTECTION_NEWS_H
 

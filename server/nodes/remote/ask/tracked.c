@@ -341,7 +341,7 @@ static void ask(struct links *links, struct link *l, uint16_t member, uint64_t v
 
 /* Clients may read the keys of a node that has not got their prefixes, for example by a detour. That node
  * reports no changes, so these copies last for the time of a lease at most. */
-static void doubt_prefixes(struct worker *w, struct link *l)
+static void expire_untracked_copies(struct worker *w, struct link *l)
 {
     struct blob *prefixes;
 
@@ -368,7 +368,7 @@ static bool look_at(struct links *links, struct link *l, uint16_t member, uint64
     if (l->tracks || version == l->prefixes)
         l->unheard_until = (instant){0};
     else
-        doubt_prefixes(w, l);
+        expire_untracked_copies(w, l);
     if (!l->tracks && version == l->prefixes)
         return false;
     if (l->state == LINK_UP && !l->watching &&

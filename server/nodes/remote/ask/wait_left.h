@@ -1,6 +1,6 @@
 /* wait_left.h - lets the timeout of a blocking command count from its start, wherever the command waits.
  *
- * If the key of a waiting BLPOP moves, the request follows it, and the next node begins to wait anew. So a
+ * If the key of a waiting BLPOP moves, the request follows it, and the next node restarts the timeout. So a
  * node that sends such a request again replaces its timeout by the time that is left. */
 #ifndef CORRAL_WAIT_LEFT_H
 #define CORRAL_WAIT_LEFT_H

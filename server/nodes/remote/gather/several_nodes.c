@@ -135,7 +135,7 @@ static bool ask(struct exec *x, struct gather *g, const struct command *command,
         if (gather_is_settled(g, g->from[k]))
             continue;
         if (round > 0)
-            hooks.joint_doubt(x, key);
+            hooks.joint_recheck(x, key);
         if (is_given_up(x, g, g->from[k], key, holder = keys_holder(x->worker, x->db, key))) {
             if (g->from[k] == FROM_HERE) /* the key has left this node meanwhile */
                 g->from[k] = FROM_OPEN;

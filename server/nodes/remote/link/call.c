@@ -24,7 +24,7 @@ enum { ABANDONED_MAX = 1 << 16 };
 enum {
     LOOK_MS = 100,      /* between two checks whether a busy node still lives */
     PROBE_MS = 1000,    /* see probe() */
-    STRAY_LOOK_MS = 20, /* between two checks of the strays */
+    ORPHAN_CHECK_MS = 20, /* between two checks of the orphans */
     BOOTS_SHIFT = 16,   /* the higher bits of an incarnation change only with a restart */
     /* The first check comes after this fraction of a call's time, before the system gives up on data that
      * it could not send. */
@@ -314,21 +314,21 @@ bool calls_parked(struct link *l, const struct peer_header *h)
 
 /* ---- after the end of the link ---- */
 
-static void end_stray(struct links *links, struct call *c)
+static void end_orphan(struct links *links, struct call *c)
 {
-    DL_DELETE(links->strays, c);
+    DL_DELETE(links->orphans, c);
     if (c->done != NULL)
         c->done(c->arg, c, &(struct call_answer){.end = CALL_LOST, .written = c->began_now});
     free_slot(links, c);
 }
 
 /* Returns false if memory is short. */
-static bool ring_for_strays(struct links *links)
+static bool set_orphans_timer(struct links *links)
 {
     struct worker *w = links->worker;
 
-    return links->strays_timer.place != 0 ||
-           timers_set(&w->timers, &links->strays_timer, after(w->steady, (span){STRAY_LOOK_MS}));
+    return links->orphans_timer.place != 0 ||
+           timers_set(&w->timers, &links->orphans_timer, after(w->steady, (span){ORPHAN_CHECK_MS}));
 }
 
 /* Returns true if the process that has got the frame may still execute it. Connects to its node again,
@@ -341,51 +341,51 @@ static bool may_be_executed(struct links *links, const struct call *c)
     if (member == NOBODY || view->members[member].incarnation >> BOOTS_SHIFT != c->boots)
         return false;
     (void)links_to(links, member);
-    return is_before(links->worker->steady, c->doubt);
+    return is_before(links->worker->steady, c->silence_deadline);
 }
 
-static void on_strays_timer(struct timer *timer)
+static void on_orphans_timer(struct timer *timer)
 {
-    struct links *links = (struct links *)((uintptr_t)timer - offsetof(struct links, strays_timer));
+    struct links *links = (struct links *)((uintptr_t)timer - offsetof(struct links, orphans_timer));
     struct call *next;
 
-    for (struct call *c = links->strays; c != NULL; c = next) {
+    for (struct call *c = links->orphans; c != NULL; c = next) {
         next = c->next;
-        if (!may_be_executed(links, c) || !ring_for_strays(links))
-            end_stray(links, c);
+        if (!may_be_executed(links, c) || !set_orphans_timer(links))
+            end_orphan(links, c);
     }
 }
 
 void calls_process_ended(struct link *l)
 {
-    for (struct call *c = l->links->strays; c != NULL; c = c->next) {
+    for (struct call *c = l->links->orphans; c != NULL; c = c->next) {
         if (node_id_equals(&c->node, &l->node))
-            c->doubt = l->links->worker->steady;
+            c->silence_deadline = l->links->worker->steady;
     }
 }
 
-void calls_end_strays(struct links *links)
+void calls_end_orphans(struct links *links)
 {
-    timers_cancel(&links->worker->timers, &links->strays_timer);
-    while (links->strays != NULL)
-        end_stray(links, links->strays);
+    timers_cancel(&links->worker->timers, &links->orphans_timer);
+    while (links->orphans != NULL)
+        end_orphan(links, links->orphans);
 }
 
 /* Lets a write that was sent wait until the other node would refuse it as late (rule 6 of link.h). Returns
  * false if the call can end now. */
-static bool let_stray(struct link *l, struct call *c)
+static bool keep_as_orphan(struct link *l, struct call *c)
 {
     struct links *links = l->links;
 
-    links->strays_timer.fire = on_strays_timer;
+    links->orphans_timer.fire = on_orphans_timer;
     if (l->has_hung_up || !c->stays || c->parked || c->done == NULL ||
-        !is_before(links->worker->steady, c->doubt) || !ring_for_strays(links))
+        !is_before(links->worker->steady, c->silence_deadline) || !set_orphans_timer(links))
         return false;
     DL_DELETE(l->calls, c);
     c->link = NULL;
     c->node = l->node;
     c->boots = l->incarnation >> BOOTS_SHIFT;
-    DL_APPEND(links->strays, c);
+    DL_APPEND(links->orphans, c);
     return true;
 }
 
@@ -394,7 +394,7 @@ void calls_lost(struct link *l, uint64_t sent)
     for (struct call *c; (c = l->calls) != NULL;) {
         if (c->at >= sent)
             end_for_good(c, CALL_UNSENT);
-        else if (!let_stray(l, c))
+        else if (!keep_as_orphan(l, c))
             end_for_good(c, CALL_LOST);
     }
     while (l->abandoned != NULL)
@@ -463,9 +463,9 @@ static bool is_lost(struct link *l, struct call *c, instant now)
 {
     bool silent = l->heard_ms < c->began.ms;
 
-    if (is_before(now, c->doubt)) {
+    if (is_before(now, c->silence_deadline)) {
         (void)link_works(l); /* this also makes the system wait longer before it ends the connection */
-        c->deadline = c->doubt;
+        c->deadline = c->silence_deadline;
         return false;
     }
     if (is_waited_for(l, c, now))
@@ -714,8 +714,8 @@ struct call *call_room(struct worker *w, uint16_t to, size_t size, const struct 
         return NULL;
     }
     h.id = c->id;
-    if (o->doubt_ms > 0 && o->doubt_ms < o->max_wait_ms && l->met)
-        deadline = after(w->steady, (span){o->doubt_ms});
+    if (o->silence_timeout_ms > 0 && o->silence_timeout_ms < o->max_wait_ms && l->met)
+        deadline = after(w->steady, (span){o->silence_timeout_ms});
     if (o->guard != NULL) {
         h.marks |= PEER_GUARDED;
         h.epoch = guard_encode(o->guard, w->now, since(deadline, w->steady));
@@ -729,7 +729,7 @@ struct call *call_room(struct worker *w, uint16_t to, size_t size, const struct 
     c->deadline = after(w->steady, (span){o->max_wait_ms / FIRST_LOOK});
     c->began = w->steady;
     c->began_now = w->now;
-    c->doubt = deadline;
+    c->silence_deadline = deadline;
     c->last = last;
     c->busy_until = (instant){0};
     c->silence_ms = o->silence_ms;

@@ -75,7 +75,7 @@ struct call_options {
     uint32_t max_wait_ms;      /* how long to wait for the reply, from now on */
     /* If the link is silent for this long, the call ends as lost, and the other node does not execute it
      * any more. 0: wait until `max_wait_ms` is over. */
-    uint32_t doubt_ms;
+    uint32_t silence_timeout_ms;
     /* From this time on, the call ends as lost if the node answers neither on the link nor to pings, or if
      * the path is poor (link_path.h). A busy node answers all pings. A call with `through` ends then in any
      * case, unless it waits there. 0: the call does not end before the node is suspect. */

@@ -16,7 +16,7 @@
  *    still receives the answers to all frames that it has sent, and a new link sends the others. The same
  *    happens to an unencrypted link when cluster-links begins to require encryption.
  * 6. When a link breaks, its frames may still wait unread in the socket of a frozen or busy node. A write
- *    among them becomes a *stray*: its call ends only when that node would refuse it as late, or when the
+ *    among them becomes an *orphan*: its call ends only when that node would refuse it as late, or when the
  *    process has ended. Otherwise, it could be executed after its error, and replace the value of a later
  *    write.
  * 7. The other node answers each call exactly once, also after a FORGET. A call that ends before its answer
@@ -59,7 +59,7 @@ struct call {
     instant began;
     instant began_now; /* the same moment by the clock of items */
     /* after this time, the call is lost if nothing has arrived on the link since it began */
-    instant doubt;
+    instant silence_deadline;
     instant last; /* after this time, the call is lost in any case */
     /* the node is busy, and the call waits for it until then; ms 0: the node was not found busy */
     instant busy_until;
@@ -77,7 +77,7 @@ struct call {
     void (*done)(void *arg, struct call *call, const struct call_answer *answer);
     void (*told)(void *arg, uint32_t ms);
     void *arg;
-    /* Only for strays: the process that has got the frame. */
+    /* Only for orphans: the process that has got the frame. */
     struct node_id node;
     uint64_t boots;
 };
@@ -211,8 +211,8 @@ struct links {
     uint32_t gone;   /* number of links with `gone` */
     uint64_t keys;   /* value of link_demands() at the last check */
     /* The writes of broken links (rule 6), and the timer that checks them. */
-    struct call *strays;
-    struct timer strays_timer;
+    struct call *orphans;
+    struct timer orphans_timer;
     /* What other modules keep for each worker. Only the module that defines a type uses its fields. */
     struct notice *notices; /* for notice.c: those that wait for the next link */
     struct hints *hints;    /* for hints.c */
@@ -297,7 +297,7 @@ bool link_works(struct link *link);
 void link_end(struct link *link);
 /* Returns true if the call waited for a busy node that is now suspected to be dead. Such a call gets no
  * additional time. */
-static inline bool call_was_doubted(const struct call *call, const struct call_answer *answer)
+static inline bool call_peer_is_suspect(const struct call *call, const struct call_answer *answer)
 {
     return call->busy_until.ms != 0 && answer->end == CALL_LOST;
 }
@@ -310,13 +310,13 @@ void calls_stamp(struct link *link);
 /* Ends the calls of call_connect(), because the link is up or has failed. */
 void calls_connected(struct link *link, enum call_end end);
 bool calls_parked(struct link *link, const struct peer_header *header);
-/* The link has ended: ends all its calls but the strays. `sent` is the number of queued bytes that were
+/* The link has ended: ends all its calls but the orphans. `sent` is the number of queued bytes that were
  * given to the kernel. */
 void calls_lost(struct link *link, uint64_t sent);
-/* The node has refused a connection, so its strays need not wait any longer. */
+/* The node has refused a connection, so its orphans need not wait any longer. */
 void calls_process_ended(struct link *link);
-/* Ends the strays before their time, because the worker ends. */
-void calls_end_strays(struct links *links);
+/* Ends the orphans before their time, because the worker ends. */
+void calls_end_orphans(struct links *links);
 /* The node was declared dead, or has left as planned: ends the calls that need not wait for its answer. A
  * node that has left answers its waiting requests before it stops. Returns true if some calls are left. */
 bool calls_part(struct link *link, uint64_t sent, bool has_left);

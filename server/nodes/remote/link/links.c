@@ -159,7 +159,7 @@ void links_free(struct links **links)
         l->tracks = false; /* no client is left that needs invalidations */
         forget(l);
     }
-    calls_end_strays(all);
+    calls_end_orphans(all);
     calls_end_unsent(all);
     put_back_free(all);
     hints_free(&all->hints);
@@ -343,8 +343,8 @@ void links_check(const struct links *links)
         CHECK(c->link == NULL);
         calls++;
     }
-    for (const struct call *c = links->strays; c != NULL; c = c->next) {
-        CHECK(c->link == NULL && links->strays_timer.place != 0);
+    for (const struct call *c = links->orphans; c != NULL; c = c->next) {
+        CHECK(c->link == NULL && links->orphans_timer.place != 0);
         calls++;
     }
     CHECK(dirty == 0 && ending == links->ending && gone == links->gone && calls == links->calls);

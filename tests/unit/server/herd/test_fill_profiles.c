@@ -176,7 +176,7 @@ static void busy_kinds_stay_filled(void **state)
     }
 }
 
-static void waits_in_vain(const char *name, unsigned times)
+static void waste_waits(const char *name, unsigned times)
 {
     while (times-- > 0) {
         fill_profiles_wasted_wait(fill_profiles, prefix(name), now);
@@ -190,12 +190,12 @@ static void clients_that_wait_in_vain_stop_waiting(void **state)
 {
     (void)state;
     fills("page:1", 5);
-    waits_in_vain("page:1", 3);
+    waste_waits("page:1", 3);
     assert_false(fill_profile("page:1").wasted_wait);
     fills_with("page:1", (struct fill_sample){.took = {40}, .measures = true, .gains = true});
-    waits_in_vain("page:1", 1);
+    waste_waits("page:1", 1);
     assert_false(fill_profile("page:1").wasted_wait); /* a wait that was of use makes up for one */
-    waits_in_vain("page:1", 1);
+    waste_waits("page:1", 1);
     assert_true(fill_profile("page:1").wasted_wait);
     fills("page:1", 1000);
     assert_true(fill_profile("page:1").wasted_wait);
@@ -222,13 +222,13 @@ static void clients_that_look_twice_do_not_wait_for_themselves(void **state)
 static void new_kinds_are_tried(void **state)
 {
     (void)state;
-    waits_in_vain("flag:1", 1);
+    waste_waits("flag:1", 1);
     assert_false(fill_profile("flag:3").wasted_wait); /* the value may only be late */
-    waits_in_vain("flag:1", 1);
+    waste_waits("flag:1", 1);
     assert_true(fill_profile("flag:3").wasted_wait);
     assert_false(fill_profile("page:1").wasted_wait);
-    waits_in_vain("lock:1", 1);
-    waits_in_vain("job:1", 1);
+    waste_waits("lock:1", 1);
+    waste_waits("job:1", 1);
     assert_true(fill_profile("page:1").wasted_wait); /* many programs have a kind for each key */
     fills("page:1", 1);
     assert_false(fill_profile("user:1").wasted_wait);

@@ -11,7 +11,7 @@
 #include <cmocka.h>
 
 #include "server/options/options.h"
-#include "server/options/options_doubts.h"
+#include "server/options/options_warnings.h"
 
 enum { KIB = 1024, MIB = 1024 * 1024 };
 
@@ -532,12 +532,12 @@ static void passwords_are_removed_from_the_command_line(void **state)
     }
 }
 
-/* Loads the text into fresh options. Checks the value of the option, and that the only doubt contains
- * `doubt`. NULL: there is no doubt. */
-static void expect_lines(const char *lines, const char *name, const char *value, const char *doubt)
+/* Loads the text into fresh options. Checks the value of the option, and that the only warning contains
+ * `warning`. NULL: there is no warning. */
+static void expect_lines(const char *lines, const char *name, const char *value, const char *warning)
 {
-    char text[OPTION_DOUBT_MAX];
-    unsigned doubts = 0;
+    char text[OPTION_WARNING_MAX];
+    unsigned warnings = 0;
 
     options_free(&o);
     options_defaults(&o);
@@ -545,13 +545,13 @@ static void expect_lines(const char *lines, const char *name, const char *value,
     assert_true(load(lines));
     expect_shown(name, value);
     for (size_t i = 0; i < options_count_all(); i++) {
-        if (!options_doubt(&o, i, text))
+        if (!options_warning(&o, i, text))
             continue;
-        if (doubt == NULL || strstr(text, doubt) == NULL)
+        if (warning == NULL || strstr(text, warning) == NULL)
             fail_msg("%s: %s", lines, text);
-        doubts++;
+        warnings++;
     }
-    assert_int_equal(doubts, doubt != NULL);
+    assert_int_equal(warnings, warning != NULL);
 }
 
 static void lines_of_keep_and_standby_add_up(void **state)
@@ -569,7 +569,7 @@ static void lines_of_keep_and_standby_add_up(void **state)
 
 static void words_that_a_later_line_replaces_are_named(void **state)
 {
-    char lines[2 * OPTION_VALUE_MAX], last[OPTION_VALUE_MAX], text[OPTION_DOUBT_MAX];
+    char lines[2 * OPTION_VALUE_MAX], last[OPTION_VALUE_MAX], text[OPTION_WARNING_MAX];
     size_t keep = 0;
 
     (void)state;
@@ -590,9 +590,9 @@ static void words_that_a_later_line_replaces_are_named(void **state)
     expect_shown("keep", "a*");
     while (strcmp(options_name(keep), "keep") != 0)
         keep++;
-    assert_true(options_doubt(&o, keep, text));
+    assert_true(options_warning(&o, keep, text));
     assert_int_equal(options_change(&o, "keep", "b*", &err), OPTION_OK);
-    assert_false(options_doubt(&o, keep, text));
+    assert_false(options_warning(&o, keep, text));
 }
 
 static void values_that_are_surely_mistakes_are_explained(void **state)

@@ -43,17 +43,17 @@ static void replay(struct sample_event event)
 #define EVENT(what, ...)               replay((struct sample_event){.op = SAMPLE_##what, .hash = __VA_ARGS__})
 #define assert_counted(cache, what, n) assert_int_equal((int)cache_model_counts(model)->caches[cache].what, n)
 
-static void first_reads_are_doubtful_where_the_node_cannot_tell(void **state)
+static void first_reads_are_uncertain_where_the_node_cannot_tell(void **state)
 {
     (void)state;
     EVENT(HIT, 1, .weight = 100);
-    assert_counted(SMALL, doubtful, 1);
+    assert_counted(SMALL, uncertain, 1);
     assert_counted(LARGE, misses, 0);
     EVENT(MISSED, 2);
-    assert_counted(LARGE, doubtful, 0); /* the key may not exist at all */
+    assert_counted(LARGE, uncertain, 0); /* the key may not exist at all */
     EVENT(STORED, 2, .weight = 100);
-    assert_counted(LARGE, doubtful, 1);
-    assert_counted(SMALL, doubtful, 1);
+    assert_counted(LARGE, uncertain, 1);
+    assert_counted(SMALL, uncertain, 1);
 }
 
 static void items_count_with_their_compressed_size(void **state)
@@ -115,7 +115,7 @@ static void a_hash_that_is_filled_at_once_misses_once(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(first_reads_are_doubtful_where_the_node_cannot_tell, begin, end),
+        cmocka_unit_test_setup_teardown(first_reads_are_uncertain_where_the_node_cannot_tell, begin, end),
         cmocka_unit_test_setup_teardown(items_count_with_their_compressed_size, begin, end),
         cmocka_unit_test_setup_teardown(a_fill_does_not_renew_the_ttl_in_a_cache_that_had_a_hit, begin, end),
         cmocka_unit_test_setup_teardown(a_hash_that_grew_by_fields_misses_each_of_them_again, begin, end),

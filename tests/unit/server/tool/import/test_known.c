@@ -158,7 +158,7 @@ static void a_delete_counts_only_after_the_last_copy(void **state)
     key.at[KNOWN_HERE].filled = true;
     assert_int_equal(verdict_hear(&key, KNOWN_HERE, "del"), HEARD_TOO_LATE);
     verdict_hear(&key, KNOWN_HERE, "restore");
-    assert_int_equal(verdict_for(&key, 1, 0, false), VERDICT_DOUBT);
+    assert_int_equal(verdict_for(&key, 1, 0, false), VERDICT_UNEXPLAINED);
     assert_int_equal(verdict_hear(&key, KNOWN_HERE, "del"), HEARD_DELETE);
     assert_int_equal(verdict_for(&key, 1, 0, false), VERDICT_BACK);
 }
@@ -201,10 +201,10 @@ static void after_a_restart_only_the_events_of_the_key_itself_count(void **state
     after_restart.restarted = true;
     assert_int_equal(verdict_in(&after_break, &key, 1, 2), VERDICT_BACK);
     assert_int_equal(verdict_in(&after_restart, &key, 1, 2), VERDICT_OVERRULE);
-    assert_int_equal(verdict_in(&after_restart, &unknown, 0, 2), VERDICT_DOUBT);
+    assert_int_equal(verdict_in(&after_restart, &unknown, 0, 2), VERDICT_UNEXPLAINED);
     unknown.stray = true;
     assert_true(is_needed(&unknown, now));
-    assert_int_equal(verdict_in(&after_break, &unknown, 0, 2), VERDICT_DOUBT);
+    assert_int_equal(verdict_in(&after_break, &unknown, 0, 2), VERDICT_UNEXPLAINED);
     verdict_hear(&key, KNOWN_HERE, "set");
     assert_int_equal(verdict_in(&after_restart, &key, 1, 2), VERDICT_BACK);
 }

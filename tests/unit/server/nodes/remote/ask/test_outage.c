@@ -35,9 +35,9 @@ static instant deadline_after(int64_t waited_ms)
     return (instant){NOW_MS - waited_ms + TIMEOUT_MS};
 }
 
-static struct call_options limited(const struct ask *ask, bool writes, int64_t waited_ms, uint32_t doubt_ms)
+static struct call_options limited(const struct ask *ask, bool writes, int64_t waited_ms, uint32_t silence_timeout_ms)
 {
-    struct call_options o = {.doubt_ms = doubt_ms};
+    struct call_options o = {.silence_timeout_ms = silence_timeout_ms};
 
     outage_limit_call(&x, ask, 0, writes, deadline_after(waited_ms), &o);
     return o;
@@ -50,10 +50,10 @@ static void expect_limits(const struct ask *ask, int64_t waited_ms, uint32_t rea
                         of_write = limited(ask, true, waited_ms, 0);
 
     assert_int_equal(of_read.silence_ms, read_ms);
-    assert_int_equal(of_read.doubt_ms, 0);
+    assert_int_equal(of_read.silence_timeout_ms, 0);
     assert_false(of_read.writes);
     assert_int_equal(of_write.silence_ms, write_ms);
-    assert_int_equal(of_write.doubt_ms, write_ms);
+    assert_int_equal(of_write.silence_timeout_ms, write_ms);
     assert_int_equal(of_write.writes, write_ms != 0);
 }
 
@@ -90,8 +90,8 @@ static void test_attempts_over_bad_links_and_detours_share_the_time(void **state
 static void test_a_write_gets_the_earlier_of_two_deadlines(void **state)
 {
     (void)state;
-    assert_int_equal(limited(&(struct ask){0}, true, 0, HOLD_MS - 1).doubt_ms, HOLD_MS - 1);
-    assert_int_equal(limited(&(struct ask){0}, true, 0, HOLD_MS + 1).doubt_ms, HOLD_MS);
+    assert_int_equal(limited(&(struct ask){0}, true, 0, HOLD_MS - 1).silence_timeout_ms, HOLD_MS - 1);
+    assert_int_equal(limited(&(struct ask){0}, true, 0, HOLD_MS + 1).silence_timeout_ms, HOLD_MS);
 }
 
 static void test_a_refused_write_gets_the_usual_deadline(void **state)

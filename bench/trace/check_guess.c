@@ -1,4 +1,4 @@
-#include "bench/trace/doubt.h"
+#include "bench/trace/check_guess.h"
 #include "bench/trace/glance.h"
 
 #include <string.h>
@@ -66,7 +66,7 @@ static void collect(const struct reader *r, struct evidence *e)
     }
 }
 
-static const char *doubt_tr(const struct evidence *e)
+static const char *check_tr(const struct evidence *e)
 {
     if (e->ops == e->rows)
         return "column 2 has operations";
@@ -84,7 +84,7 @@ static const char *doubt_tr(const struct evidence *e)
     return NULL;
 }
 
-const char *doubt_columns(const struct reader *r)
+const char *check_guessed_columns(const struct reader *r)
 {
     struct evidence e = {0};
 
@@ -92,7 +92,7 @@ const char *doubt_columns(const struct reader *r)
     if (e.rows < ROWS_MIN)
         return NULL;
     if (r->format == FORMAT_TR)
-        return doubt_tr(&e);
+        return check_tr(&e);
     return e.zeros < e.rows           ? "column 3 is not always 0"
            : e.falls[3] > e.rows / 10 ? "column 4 does not count the rows"
                                       : NULL;

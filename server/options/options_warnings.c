@@ -1,4 +1,4 @@
-#include "server/options/options_doubts.h"
+#include "server/options/options_warnings.h"
 
 #include <ctype.h>
 #include <stdarg.h>
@@ -50,7 +50,7 @@ static int behind_database(struct slice word)
     return at < word.len ? word.data[at] : 0;
 }
 
-static bool doubts_keep(const struct options *o, struct option_error *why)
+static bool warns_about_keep(const struct options *o, struct option_error *why)
 {
     struct slice text = slice_of(o->keep), word;
     unsigned db;
@@ -90,7 +90,7 @@ static bool is_like_switch(struct slice word)
     return false;
 }
 
-static bool doubts_standby(const struct options *o, struct option_error *why)
+static bool warns_about_standby(const struct options *o, struct option_error *why)
 {
     struct slice text = slice_of(o->standby), word;
     char consistency[OPTION_VALUE_MAX];
@@ -126,7 +126,7 @@ static bool doubts_standby(const struct options *o, struct option_error *why)
     return false;
 }
 
-static bool doubts_policy(const struct options *o, struct option_error *why)
+static bool warns_about_policy(const struct options *o, struct option_error *why)
 {
     return options_given(o, "maxmemory-policy") == OPTION_DEFAULT && o->keep[0] == '\0' &&
            options_are_for_redis(o) &&
@@ -148,7 +148,7 @@ static bool keeps_all(const struct options *o)
     return false;
 }
 
-static bool doubts_eviction(const struct options *o, struct option_error *why)
+static bool warns_about_eviction(const struct options *o, struct option_error *why)
 {
     return keeps_all(o) && options_ask_for_eviction(o) &&
            say(why,
@@ -157,14 +157,14 @@ static bool doubts_eviction(const struct options *o, struct option_error *why)
                o->maxmemory_policy);
 }
 
-static bool doubts_keep_memory(const struct options *o, struct option_error *why)
+static bool warns_about_keep_memory(const struct options *o, struct option_error *why)
 {
     return keeps_all(o) && options_are_for_redis(o) && options_given(o, "keep-memory") == OPTION_DEFAULT &&
            say(why, "with keep *, the node refuses writes when half of maxmemory is used. Write keep-memory "
                     "100%%");
 }
 
-static bool doubts_maxmemory(const struct options *o, struct option_error *why)
+static bool warns_about_maxmemory(const struct options *o, struct option_error *why)
 {
     return options_are_for_redis(o) && options_given(o, "maxmemory") == OPTION_DEFAULT &&
            say(why, "the configuration is one for Redis, and sets no limit. Redis then has none, but Corral "
@@ -172,7 +172,7 @@ static bool doubts_maxmemory(const struct options *o, struct option_error *why)
 }
 
 /* The nodes of a cluster hand their keys to each other when they restart. */
-static bool doubts_save_file(const struct options *o, struct option_error *why)
+static bool warns_about_save_file(const struct options *o, struct option_error *why)
 {
     if (options_name_redis_file(o, o->save_file))
         return say(why,
@@ -186,7 +186,7 @@ static bool doubts_save_file(const struct options *o, struct option_error *why)
                "need no persistence, write save ''");
 }
 
-static bool doubts_dbfilename(const struct options *o, struct option_error *why)
+static bool warns_about_dbfilename(const struct options *o, struct option_error *why)
 {
     return o->keep[0] != '\0' && options_name_redis_file(o, o->dbfilename) &&
            say(why,
@@ -195,13 +195,13 @@ static bool doubts_dbfilename(const struct options *o, struct option_error *why)
                o->dbfilename);
 }
 
-static bool doubts_backup_age(const struct options *o, struct option_error *why)
+static bool warns_about_backup_age(const struct options *o, struct option_error *why)
 {
     return o->backup_max_age > 0 && o->keep[0] == '\0' &&
            say(why, "no backup can succeed as long as the option keep names no keys");
 }
 
-static bool doubts_share(const struct options *o, const struct option_row *row, struct option_error *why)
+static bool warns_about_share(const struct options *o, const struct option_row *row, struct option_error *why)
 {
     size_t bytes = __atomic_load_n((size_t *)option_field(o, row), __ATOMIC_RELAXED);
 
@@ -217,13 +217,13 @@ static bool doubts_share(const struct options *o, const struct option_row *row, 
     return false;
 }
 
-static bool doubts_databases(const struct options *o, struct option_error *why)
+static bool warns_about_databases(const struct options *o, struct option_error *why)
 {
     return o->cluster_databases > o->databases &&
            say(why, "there are only %d databases. Raise the option databases, too", o->databases);
 }
 
-static bool doubts_lines(const struct options *o, const struct option_row *row, struct option_error *why)
+static bool warns_about_lines(const struct options *o, const struct option_row *row, struct option_error *why)
 {
     const char *lost = o->replaced[row - option_rows];
 
@@ -233,59 +233,59 @@ static bool doubts_lines(const struct options *o, const struct option_row *row, 
                                lost);
 }
 
-static bool doubts_value(const struct options *o, const struct option_row *row, struct option_error *why)
+static bool warns_about_value(const struct options *o, const struct option_row *row, struct option_error *why)
 {
     static const struct {
         size_t offset;
-        bool (*doubts)(const struct options *o, struct option_error *why);
+        bool (*warns)(const struct options *o, struct option_error *why);
     } checks[] = {
-        {offsetof(struct options, keep), doubts_keep},
-        {offsetof(struct options, keep_memory), doubts_keep_memory},
-        {offsetof(struct options, maxmemory), doubts_maxmemory},
-        {offsetof(struct options, maxmemory_policy), doubts_policy},
-        {offsetof(struct options, maxmemory_policy), doubts_eviction},
-        {offsetof(struct options, cluster_databases), doubts_databases},
-        {offsetof(struct options, standby), doubts_standby},
-        {offsetof(struct options, save_file), doubts_save_file},
-        {offsetof(struct options, dbfilename), doubts_dbfilename},
-        {offsetof(struct options, backup_max_age), doubts_backup_age},
+        {offsetof(struct options, keep), warns_about_keep},
+        {offsetof(struct options, keep_memory), warns_about_keep_memory},
+        {offsetof(struct options, maxmemory), warns_about_maxmemory},
+        {offsetof(struct options, maxmemory_policy), warns_about_policy},
+        {offsetof(struct options, maxmemory_policy), warns_about_eviction},
+        {offsetof(struct options, cluster_databases), warns_about_databases},
+        {offsetof(struct options, standby), warns_about_standby},
+        {offsetof(struct options, save_file), warns_about_save_file},
+        {offsetof(struct options, dbfilename), warns_about_dbfilename},
+        {offsetof(struct options, backup_max_age), warns_about_backup_age},
     };
 
     for (size_t i = 0; i < sizeof checks / sizeof *checks; i++) {
-        if (checks[i].offset == row->offset && checks[i].doubts(o, why))
+        if (checks[i].offset == row->offset && checks[i].warns(o, why))
             return true;
     }
     return false;
 }
 
-bool options_doubt(const struct options *o, size_t i, char text[OPTION_DOUBT_MAX])
+bool options_warning(const struct options *o, size_t i, char text[OPTION_WARNING_MAX])
 {
     const struct option_row *row = &option_rows[i];
     struct option_error why;
 
     if (option_is_redis(row))
         return false;
-    if (!doubts_lines(o, row, &why) && !(row->kind == KIND_SHARE && doubts_share(o, row, &why)) &&
-        !doubts_value(o, row, &why))
+    if (!warns_about_lines(o, row, &why) && !(row->kind == KIND_SHARE && warns_about_share(o, row, &why)) &&
+        !warns_about_value(o, row, &why))
         return false;
-    snprintf(text, OPTION_DOUBT_MAX, "%.*s: %.*s", OPTION_NAME_MAX, row->name,
-             OPTION_DOUBT_MAX - OPTION_NAME_MAX - 3, why.text);
+    snprintf(text, OPTION_WARNING_MAX, "%.*s: %.*s", OPTION_NAME_MAX, row->name,
+             OPTION_WARNING_MAX - OPTION_NAME_MAX - 3, why.text);
     return true;
 }
 
-/* Returns true if a new value of `changed` can cause a doubt about `option`. */
+/* Returns true if a new value of `changed` can cause a warning about `option`. */
 static bool concerns(const char *changed, const char *option)
 {
     return strcmp(changed, option) == 0 ||
            (strcmp(changed, "keep") == 0 && strcmp(option, "maxmemory-policy") == 0);
 }
 
-void options_log_doubts(const struct options *o, const char *name)
+void options_log_warnings(const struct options *o, const char *name)
 {
-    char text[OPTION_DOUBT_MAX];
+    char text[OPTION_WARNING_MAX];
 
     for (size_t i = 0; i < options_count(); i++) {
-        if ((name == NULL || concerns(name, options_name(i))) && options_doubt(o, i, text))
+        if ((name == NULL || concerns(name, options_name(i))) && options_warning(o, i, text))
             log_event(LOG_LEVEL_WARNING, "option_doubtful", "option=%s advice=\"%s\"", options_name(i),
                       LOG_STRING(text));
     }
