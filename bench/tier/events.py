@@ -10,7 +10,7 @@ from tasks import Task
 from worlds import Pairs
 
 VICTIM = 2  # a voter
-PATIENCE_S = 120
+MAX_WAIT_S = 120
 
 
 class Tier:
@@ -46,7 +46,7 @@ class Tier:
                 info["cluster_granules_held"] != "0")
 
     def settle(self) -> Task[None]:
-        deadline = self.world.now() + PATIENCE_S
+        deadline = self.world.now() + MAX_WAIT_S
         while self.world.now() < deadline:
             yield 0.5
             for node in sorted(self.running):

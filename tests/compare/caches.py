@@ -50,7 +50,7 @@ class Cache:
 
     def race(self, meanwhile=lambda: None):
         """Rows change while clients load them, so all these clients store old values. Returns the keys."""
-        loads = [Load(self, number, *habits) for number, habits in enumerate(Load.HABITS)]
+        loads = [Load(self, number, *behaviour) for number, behaviour in enumerate(Load.BEHAVIOURS)]
         keys, began = [key for load in loads for key in load.keys], time.monotonic()
         for load in loads:
             load.miss()
@@ -88,8 +88,8 @@ class TaggedCache(Cache):
 
 
 class Load:
-    """A client that loads a key of each node. Its habits decide whether a cluster moves these keys, and when."""
-    HABITS = list(itertools.product(["in the same form", "with an index", "one by one"], *[[False, True]] * 3))
+    """A client that loads a key of each node. Its behaviour decides whether a cluster moves these keys, and when."""
+    BEHAVIOURS = list(itertools.product(["in the same form", "with an index", "one by one"], *[[False, True]] * 3))
 
     def __init__(self, cache, number, stores, is_slow, reads_session, has_bystander):
         self.trial, self.is_slow, self.form = cache.trial, is_slow, forms.plain if stores == "one by one" else None

@@ -30,9 +30,9 @@ static struct fleet *fleet_with(unsigned voters, double loss, uint64_t seed)
     f->options.voter_count = voters;
     for (unsigned i = 0; i < voters; i++)
         f->options.voters[i] = world_address(i);
-    world_set_weather(
+    world_set_network(
         f->world,
-        (struct world_weather){
+        (struct world_network){
             .delay_us = 100, .jitter_us = 200, .loss = loss, .late = 0.01, .late_us = 5 * FLEET_MS});
     return f;
 }

@@ -14,9 +14,9 @@ static struct fleet *usual(unsigned nodes, uint64_t seed)
 {
     struct fleet *f = fleet_new(nodes, seed);
 
-    world_set_weather(
+    world_set_network(
         f->world,
-        (struct world_weather){
+        (struct world_network){
             .delay_us = 100, .jitter_us = 200, .doubled = 0.001, .late = 0.01, .late_us = 5 * FLEET_MS});
     for (unsigned i = 0; i < nodes; i++)
         world_drift(f->world, i, (int)(world_random(f->world) % 401) - 200);
@@ -511,7 +511,7 @@ static void trouble(struct fleet *f)
         }
         break;
     case 12:
-        world_set_weather(f->world, (struct world_weather){.delay_us = 100,
+        world_set_network(f->world, (struct world_network){.delay_us = 100,
                                                            .jitter_us = 20 * FLEET_MS,
                                                            .loss = 0.2,
                                                            .doubled = 0.1,
@@ -532,7 +532,7 @@ static unsigned needed(const struct fleet *f)
 
 static void calm(struct fleet *f)
 {
-    world_set_weather(f->world, (struct world_weather){.delay_us = 100, .jitter_us = 100});
+    world_set_network(f->world, (struct world_network){.delay_us = 100, .jitter_us = 100});
     for (unsigned i = 0; i < f->count; i++) {
         world_side(f->world, i, 0);
         world_unplug(f->world, i, false);

@@ -21,8 +21,8 @@ static struct members *usual(unsigned nodes, uint64_t seed)
 {
     struct members *c = members_new(nodes, seed);
 
-    world_set_weather(
-        c->world, (struct world_weather){
+    world_set_network(
+        c->world, (struct world_network){
                       .delay_us = 100, .jitter_us = 200, .doubled = 0.001, .late = 0.01, .late_us = 5 * MS});
     for (unsigned i = 0; i < nodes; i++)
         world_drift(c->world, i, (int)(world_random(c->world) % 401) - 200);
@@ -109,7 +109,7 @@ static bool quiet(uint64_t seed, unsigned nodes, double loss, int64_t us, bool s
     struct members *c = usual(nodes, seed);
     double cpu = cpu_seconds();
 
-    world_set_weather(c->world, (struct world_weather){.delay_us = 100, .jitter_us = 200, .loss = loss});
+    world_set_network(c->world, (struct world_network){.delay_us = 100, .jitter_us = 200, .loss = loss});
     members_start_acquainted(c);
     members_run(c, us);
     cpu = cpu_seconds() - cpu;
@@ -615,7 +615,7 @@ static bool rumour(uint64_t seed, unsigned nodes, double loss, unsigned times, d
     struct sample took = {0};
 
     members_start_acquainted(c);
-    world_set_weather(c->world, (struct world_weather){.delay_us = 100, .jitter_us = 200, .loss = loss});
+    world_set_network(c->world, (struct world_network){.delay_us = 100, .jitter_us = 200, .loss = loss});
     members_run(c, SECOND);
     for (unsigned i = 0; i < times; i++) {
         unsigned source = (unsigned)(world_random(c->world) % nodes);
@@ -719,7 +719,7 @@ static void trouble(struct members *c)
     case 6: world_unplug(c->world, node, world_random(c->world) % 2 == 0); break;
     case 7: world_node_loss(c->world, node, 0.3, 0.3); break;
     case 8:
-        world_set_weather(c->world, (struct world_weather){.delay_us = 100,
+        world_set_network(c->world, (struct world_network){.delay_us = 100,
                                                            .jitter_us = 20 * MS,
                                                            .loss = 0.2,
                                                            .doubled = 0.1,
@@ -742,7 +742,7 @@ static bool swarm(uint64_t seed, unsigned nodes, unsigned rounds)
             members_run(c, (int64_t)(world_random(c->world) % (2 * SECOND)));
             members_check(c);
         }
-        world_set_weather(c->world, (struct world_weather){.delay_us = 100, .jitter_us = 100});
+        world_set_network(c->world, (struct world_network){.delay_us = 100, .jitter_us = 100});
         for (unsigned i = 0; i < nodes; i++) {
             world_side(c->world, i, 0);
             world_unplug(c->world, i, false);

@@ -18,7 +18,7 @@ static struct fleet *fleet_of(uint64_t seed, unsigned nodes)
 {
     struct fleet *f = fleet_new(nodes, seed);
 
-    world_set_weather(f->world, (struct world_weather){.delay_us = 100,
+    world_set_network(f->world, (struct world_network){.delay_us = 100,
                                                        .jitter_us = 200,
                                                        .loss = 0.02,
                                                        .doubled = 0.001,

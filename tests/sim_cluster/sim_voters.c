@@ -13,9 +13,9 @@ static struct fleet *fleet_of(uint64_t seed, unsigned voters)
 {
     struct fleet *f = fleet_new(MACHINES, seed);
 
-    world_set_weather(
+    world_set_network(
         f->world,
-        (struct world_weather){
+        (struct world_network){
             .delay_us = 100, .jitter_us = 200, .doubled = 0.001, .late = 0.01, .late_us = 5 * FLEET_MS});
     for (unsigned i = 0; i < MACHINES; i++)
         world_drift(f->world, i, (int)(world_random(f->world) % 401) - 200);

@@ -78,7 +78,7 @@ struct cut {
 
 struct world {
     int64_t now_us;
-    struct world_weather weather;
+    struct world_network network;
     uint64_t net_rng, story_rng;
     struct node *nodes;
     unsigned count;
@@ -185,18 +185,18 @@ static bool is_cut(const struct world *w, unsigned from, unsigned to)
 
 static bool gets_through(struct world *w, unsigned from, unsigned to)
 {
-    return !is_cut(w, from, to) && !chance(w, w->weather.loss) && !chance(w, w->nodes[from].loss_out) &&
+    return !is_cut(w, from, to) && !chance(w, w->network.loss) && !chance(w, w->nodes[from].loss_out) &&
            !chance(w, w->nodes[to].loss_in);
 }
 
 static int64_t delay(struct world *w)
 {
-    int64_t us = w->weather.delay_us;
+    int64_t us = w->network.delay_us;
 
-    if (w->weather.jitter_us > 0)
-        us += (int64_t)(roll(&w->net_rng) % (uint64_t)w->weather.jitter_us);
-    if (chance(w, w->weather.late))
-        us += w->weather.late_us;
+    if (w->network.jitter_us > 0)
+        us += (int64_t)(roll(&w->net_rng) % (uint64_t)w->network.jitter_us);
+    if (chance(w, w->network.late))
+        us += w->network.late_us;
     return us;
 }
 
@@ -236,7 +236,7 @@ static void send_datagram(void *ctx, const struct address *to, struct slice byte
     if (target == UINT32_MAX || !gets_through(w, n->index, target))
         return;
     schedule(w, leaves_us(n) + delay(w), event_new(DATAGRAM, target, n->index, bytes));
-    if (chance(w, w->weather.doubled))
+    if (chance(w, w->network.doubled))
         schedule(w, leaves_us(n) + delay(w), event_new(DATAGRAM, target, n->index, bytes));
 }
 
@@ -571,7 +571,7 @@ struct world *world_new(unsigned nodes, uint64_t seed)
     CHECK(w != NULL);
     w->net_rng = seed;
     w->story_rng = seed ^ 0x5deece66d;
-    w->weather = (struct world_weather){.delay_us = 100, .jitter_us = 100};
+    w->network = (struct world_network){.delay_us = 100, .jitter_us = 100};
     w->count = nodes;
     w->nodes = calloc(nodes, sizeof *w->nodes);
     CHECK(w->nodes != NULL);
@@ -611,9 +611,9 @@ void world_free(struct world **w)
     *w = NULL;
 }
 
-void world_set_weather(struct world *w, struct world_weather weather)
+void world_set_network(struct world *w, struct world_network network)
 {
-    w->weather = weather;
+    w->network = network;
 }
 
 struct node_id world_id(const struct world *w, unsigned node)
@@ -721,7 +721,7 @@ bool world_connects(const struct world *w, unsigned from, unsigned to)
 
 bool world_reaches(const struct world *w, unsigned from, unsigned to)
 {
-    return world_connects(w, from, to) && w->weather.loss <= 0 && w->nodes[from].loss_out <= 0 &&
+    return world_connects(w, from, to) && w->network.loss <= 0 && w->nodes[from].loss_out <= 0 &&
            w->nodes[to].loss_in <= 0;
 }
 

@@ -20,7 +20,7 @@ enum {
 struct world;
 
 /* The quality of the whole network. Probabilities are between 0 and 1. */
-struct world_weather {
+struct world_network {
     int64_t delay_us, jitter_us; /* one way: the delay plus a random time of up to `jitter_us` */
     double loss, doubled;
     double late; /* probability that a packet needs `late_us` more, so that others overtake it */
@@ -34,7 +34,7 @@ struct world_traffic {
 
 struct world *world_new(unsigned nodes, uint64_t seed);
 void world_free(struct world **);
-void world_set_weather(struct world *, struct world_weather);
+void world_set_network(struct world *, struct world_network);
 
 /* Returns the address of node i. */
 struct address world_address(unsigned node);

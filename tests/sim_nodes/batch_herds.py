@@ -18,8 +18,8 @@ HELD = 0.4    # cluster-hold-ms: after so many seconds, a miss may come from a n
 
 def forms_of(seed):
     """Returns the forms of the reads, and those of the stores."""
-    dice = random.Random("forms: %d" % seed)
-    return [dice.sample(batch_forms.ALL, dice.randint(1, 3)) for _ in range(2)]
+    rng = random.Random("forms: %d" % seed)
+    return [rng.sample(batch_forms.ALL, rng.randint(1, 3)) for _ in range(2)]
 
 
 class BatchHerd:
@@ -27,12 +27,12 @@ class BatchHerd:
         self.key, self.has_rule = "%s:batch:%d" % ("ruled" if has_rule else "tagged", number), has_rule
         self.other, self.differs = "other:%d" % (number % 8), "timestamps" in workload.features
         self.reads, self.stores = workload.plan.forms
-        self.load = SLOW if has_rule and workload.dice.random() < 0.25 else QUICK
+        self.load = SLOW if has_rule and workload.rng.random() < 0.25 else QUICK
         self.version, self.operations = 1, []
 
     def read(self, call):
-        sleep(call.dice.uniform(0, 3 * QUICK))
-        o = batch_forms.send_beside(call, call.dice.choice(self.reads), GET, ["GET", self.key], ["GET", self.other])
+        sleep(call.rng.uniform(0, 3 * QUICK))
+        o = batch_forms.send_beside(call, call.rng.choice(self.reads), GET, ["GET", self.key], ["GET", self.other])
         if o.outcome == OK and o.value is None:
             self.operations.append(o._replace(kind=QUERY, value=(version := self.version)))
             sleep(self.load)
@@ -42,13 +42,13 @@ class BatchHerd:
 
     def store(self, call, value):
         """Like Magento, a transaction also changes a set. So it is not split."""
-        form = call.dice.choice(self.stores)
+        form = call.rng.choice(self.stores)
         other = ["SADD", "index", "tag"] if form == "MULTI" else ["SET", self.other, 1]
         tags = [] if self.has_rule else ["TAGS", self.key]
         return batch_forms.send_beside(call, form, FILL, ["SET", self.key, value, *tags], other)
 
     def change(self, call):
-        sleep(call.dice.uniform(0, self.load + QUICK))
+        sleep(call.rng.uniform(0, self.load + QUICK))
         self.version += 1
         words = ["DEL", self.key] if self.has_rule else ["INVALIDATE", "TAG", self.key]
         self.operations.append(call(DEL, self.key, words)._replace(value=self.version))

@@ -42,7 +42,7 @@ class Bystanders(Callers):
         incident, value = self.incidents[-1], -len(self.incidents)
         for n, key in enumerate(KEYS):
             if n % SAMPLE == 0:
-                is_done = self.weather.nodes.ask(k, "SET", key, value, patience=0.2) == "OK"
+                is_done = self.weather.nodes.ask(k, "SET", key, value, timeout=0.2) == "OK"
                 incident.writes[n] = incident.writes[n]._replace(value=value, outcome=OK if is_done else UNKNOWN)
         self.note_homes(k)
 

@@ -9,7 +9,7 @@ from history import OK, UNKNOWN, Operation
 from machine import now
 from workload import PORT, Workload, tally
 
-PATIENCE = 12  # seconds until a client gives up
+CLIENT_TIMEOUT = 12  # seconds until a client gives up
 RETRY = 0.05   # seconds until it tries another node
 
 
@@ -25,14 +25,14 @@ class Caller:
     """`connection` is a number that changes with each connection. Each one begins with the requests of `greeting`."""
     numbers = itertools.count(1)
 
-    def __init__(self, workload, dice, greeting, alias=0):
-        self.workload, self.dice, self.greeting, self.alias, self.socket = workload, dice, greeting, alias, None
+    def __init__(self, workload, rng, greeting, alias=0):
+        self.workload, self.rng, self.greeting, self.alias, self.socket = workload, rng, greeting, alias, None
 
     def connect(self):
         while self.socket is None:
-            self.host = self.dice.choice(self.workload.hosts)
+            self.host = self.rng.choice(self.workload.hosts)
             try:
-                self.socket = machine.connect((self.host, PORT), PATIENCE, self.alias)
+                self.socket = machine.connect((self.host, PORT), CLIENT_TIMEOUT, self.alias)
                 self.file, self.connection = self.socket.makefile("rb"), next(self.numbers)
                 for words in self.greeting:
                     self.socket.sendall(resp(*words))
@@ -79,11 +79,11 @@ class Callers(Workload):
 
     def __init__(self, *scene):
         super().__init__(*scene)
-        self.plan, self.dice = self.weather.plan, random.Random("%s %d" % (self.NAME, self.seed))
+        self.plan, self.rng = self.weather.plan, random.Random("%s %d" % (self.NAME, self.seed))
         self.calls, self.failed = [], []
 
     def caller(self, *greeting, alias=0):
-        return Caller(self, random.Random(self.dice.random()), greeting, alias)
+        return Caller(self, random.Random(self.rng.random()), greeting, alias)
 
     def violations(self, upsets):
         return (self.wrong(upsets) + value_history.needless_errors(self.failed, self.weather.faulty, self.plan.is_full) +

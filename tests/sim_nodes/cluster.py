@@ -182,10 +182,10 @@ class Cluster:
         for path, content in contents.items():
             path.write_bytes(content)
 
-    def ask(self, k, *words, patience=1):
+    def ask(self, k, *words, timeout=1):
         """Returns the reply of node K, or None after an error."""
-        client = Client(0, [PORT], [ADDRESS % k], patience)
-        with contextlib.suppress(OSError, Gone), connect((ADDRESS % k, PORT), patience) as client.socket:
+        client = Client(0, [PORT], [ADDRESS % k], timeout)
+        with contextlib.suppress(OSError, Gone), connect((ADDRESS % k, PORT), timeout) as client.socket:
             client.file = client.socket.makefile("rb")
             return client(*words)
         return None

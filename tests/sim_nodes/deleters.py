@@ -18,7 +18,7 @@ from workload import PORT, Workload, tally
 FORMS = ["resp2", "multi", "several", "multi several", "text", "meta", "binary", "script"]
 FAULTS = ["stall", "split", "cut_off", "freeze_all", "crash"]
 SHARE = 0.5    # of the suitable seeds
-PATIENCE = 12  # seconds until a client gives up
+CLIENT_TIMEOUT = 12  # seconds until a client gives up
 PROMISE = 1    # seconds in which a hint must arrive
 
 
@@ -41,12 +41,12 @@ GROUP_FORMS = {"tag": Group("TAG"), "prefix": Group("PREFIX"), "mi": GroupInText
 
 def switch_on(plan, may_add_step):
     """These choices have their own random numbers, so they change nothing else in the plan."""
-    dice = random.Random("deleters: %d" % plan.seed)
-    if plan.nodes < 3 or not plan.has_faults or plan.options.get("maxmemory-policy") == "noeviction" or dice.random() >= SHARE:
+    rng = random.Random("deleters: %d" % plan.seed)
+    if plan.nodes < 3 or not plan.has_faults or plan.options.get("maxmemory-policy") == "noeviction" or rng.random() >= SHARE:
         return
     plan.clients.append(Deleters.NAME)
     if may_add_step and plan.state_files:
-        plan.steps.append(plan.steps[-1]._replace(number=len(plan.steps) + 1, kind="failed_deletes", dice=dice.random()))
+        plan.steps.append(plan.steps[-1]._replace(number=len(plan.steps) + 1, kind="failed_deletes", seed=rng.random()))
 
 
 @steps.step(steps.DRILLS)
@@ -60,7 +60,7 @@ class Deleters(Workload):
 
     def __init__(self, *scene):
         super().__init__(*scene)
-        self.nodes, self.dice = self.weather.nodes, random.Random("deleters %d" % self.seed)
+        self.nodes, self.rng = self.weather.nodes, random.Random("deleters %d" % self.seed)
         self.names, self.cases, self.failed = ("deleted:%d;" % n for n in itertools.count()), [], []
         self.weather.deleters.append(self)
         self.run(self.play)
@@ -68,7 +68,7 @@ class Deleters(Workload):
     def send(self, k, form, kind, key, value=""):
         """Returns an Operation, whose value is the reply or the error."""
         dialect, begin, outcome, reply = GROUP_FORMS.get(form) or DIALECTS[form], now(), UNKNOWN, None
-        with contextlib.suppress(OSError), machine.connect((ADDRESS % k, dialect.port), PATIENCE) as socket:
+        with contextlib.suppress(OSError), machine.connect((ADDRESS % k, dialect.port), CLIENT_TIMEOUT) as socket:
             socket.sendall(dialect.request(kind, key, value.encode()))
             outcome, reply = dialect.read(kind, socket.makefile("rb"))
         return Operation(kind, key, reply.decode() if isinstance(reply, bytes) else reply, begin, now(), outcome,
@@ -82,14 +82,14 @@ class Deleters(Workload):
 
     def play(self):
         stored = []
-        while not self.over.wait(self.dice.uniform(0, 0.5)):
+        while not self.over.wait(self.rng.uniform(0, 0.5)):
             if not self.nodes.serving():
                 continue
-            k = self.dice.choice(self.nodes.serving())
+            k = self.rng.choice(self.nodes.serving())
             if len(stored) < 4:
-                stored += [key for key in itertools.islice(self.names, 12) if self.nodes.ask(k, "SET", key, OLD, patience=0.1)]
+                stored += [key for key in itertools.islice(self.names, 12) if self.nodes.ask(k, "SET", key, OLD, timeout=0.1)]
                 continue
-            life, delete = self.nodes.life_of(k), self.send(k, self.dice.choice(FORMS), DEL, stored.pop())
+            life, delete = self.nodes.life_of(k), self.send(k, self.rng.choice(FORMS), DEL, stored.pop())
             if delete.outcome != OK and delete.value:
                 self.failed.append((k, life, delete))
 
@@ -110,8 +110,8 @@ class Deleters(Workload):
         ranges = self.nodes.holders(self.nodes.serving()[0])
         if len(self.nodes.serving()) < 3 or not ranges:
             return
-        self.holder = self.dice.choice(ranges)[2]
-        self.entry, self.third = self.dice.sample([k for k in self.nodes.serving() if k != self.holder], 2)
+        self.holder = self.rng.choice(ranges)[2]
+        self.entry, self.third = self.rng.sample([k for k in self.nodes.serving() if k != self.holder], 2)
         self.free_keys = (key for key in self.names if any(
             k == self.holder and first <= binascii.crc_hqx(key.encode(), 0) % 16384 <= last for first, last, k in ranges))
         self.deletes, self.drops, self.locks, self.tasks = [], [], {}, []
@@ -154,7 +154,7 @@ class Deleters(Workload):
     def take_lock(self, key, *before):
         """A fault may lose the lock. It then also loses the witness, which is older and has the same slot."""
         begin, requests = now(), [("SET", "{%s}witness" % key, 1), *before, ("SET", key, LOCK, "NX")]
-        with contextlib.suppress(OSError), machine.connect((ADDRESS % self.third, PORT), PATIENCE) as socket:
+        with contextlib.suppress(OSError), machine.connect((ADDRESS % self.third, PORT), CLIENT_TIMEOUT) as socket:
             file = socket.makefile("rb")
             for words in requests:
                 socket.sendall(resp(*words))

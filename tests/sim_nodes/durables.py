@@ -7,7 +7,7 @@ from typing import Any
 
 import durable_history
 import machine
-from caller import PATIENCE, Caller, Callers
+from caller import CLIENT_TIMEOUT, Caller, Callers
 from cluster import MEMCACHE_PORT
 from dialects import DIALECTS
 from durable_history import READ, STEP, SYNCED, TOLD
@@ -54,7 +54,7 @@ class Durables(Callers):
                 self.run(self.repeat, task, self.caller(), name, pause)
 
     def repeat(self, task: Callable[[Caller, str, list[str]], None], call: Caller, name: str, pause: float) -> None:
-        while not self.over.wait(call.dice.uniform(0, pause)):
+        while not self.over.wait(call.rng.uniform(0, pause)):
             account = "durable:%s:%d" % (name, sum(end < now() for _, end in self.weather.upsets))
             task(call, account, ["%s:%s" % (account, part) for part in PARTS])
 
@@ -64,24 +64,24 @@ class Durables(Callers):
 
     def add(self, call: Caller, account: str, keys: list[str]) -> None:
         calls = [(STEP, account, [["EVAL", ADD, len(keys), *keys, PADDING]])]
-        syncs = self.plan.has_journal and call.dice.random() < 0.02
+        syncs = self.plan.has_journal and call.rng.random() < 0.02
         step, *wait = call.pipeline(calls + [(SYNCED, account, [["WAITAOF", 1, 0, 5000]])] * syncs)
         self.note(step)
         if step.outcome == OK and wait and wait[0].value == [b"1", b"0"]:
             self.note(wait[0]._replace(value=step.value))
 
     def look(self, call: Caller, account: str, keys: list[str]) -> None:
-        how = call.dice.randrange(4)
+        how = call.rng.randrange(4)
         if how == 0:
             self.note(call(READ, account, ["EVAL_RO", LOOK, len(keys), *keys]), lambda reply: tuple(map(number_in, reply)))
         elif how == 1:
-            self.look_by_memcached(call.dice.choice(self.hosts), account, keys[0], DIALECTS[call.dice.choice(MEMCACHED)])
+            self.look_by_memcached(call.rng.choice(self.hosts), account, keys[0], DIALECTS[call.rng.choice(MEMCACHED)])
         else:
-            request = call.dice.choice([["GET", keys[0]], ["LINDEX", keys[1], 0], ["HGET", keys[2], "last"]])
+            request = call.rng.choice([["GET", keys[0]], ["LINDEX", keys[1], 0], ["HGET", keys[2], "last"]])
             self.note(call(READ, account, request))
 
     def look_by_memcached(self, host: str, account: str, key: str, dialect: Any) -> None:
-        with contextlib.suppress(OSError), machine.connect((host, MEMCACHE_PORT), PATIENCE) as socket:
+        with contextlib.suppress(OSError), machine.connect((host, MEMCACHE_PORT), CLIENT_TIMEOUT) as socket:
             begin = now()
             socket.sendall(dialect.request(GET, key, b""))
             outcome, value = dialect.read(GET, socket.makefile("rb"))

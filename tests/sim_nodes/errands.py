@@ -37,8 +37,8 @@ ABANDONED = ["BLPOP errand:queue 0", "BLPOP errand:queue errand:none 0", "BLMPOP
 REDIRECTED = ["GET A", "SET A 1", "MGET A B", "MULTI; INCR A; EXEC", "CLUSTER SLOTS", "DBSIZE", "SPUBLISH A news"]
 
 
-def requests_of(errand, dice):
-    meant = {**dict(zip("AB", dice.sample(KEYS, 2))), "SCRIPT-TEXT": SCRIPT, "LIBRARY-TEXT": LIBRARY}
+def requests_of(errand, rng):
+    meant = {**dict(zip("AB", rng.sample(KEYS, 2))), "SCRIPT-TEXT": SCRIPT, "LIBRARY-TEXT": LIBRARY}
     return [[meant.get(word, word) for word in request.split()] for request in errand.split(";")]
 
 
@@ -48,41 +48,41 @@ class Errands(Callers):
     def __init__(self, *scene):
         super().__init__(*scene)
         self.run(self.play, self.caller())
-        self.run(self.visit, self.caller().dice, PORT, ABANDONED, PAUSE)
-        self.run(self.visit, self.caller().dice, CLUSTER_CLIENT_PORT, REDIRECTED, PAUSE)
-        self.run(self.visit, self.caller().dice, PORT, ["MONITOR"], PAUSE, 10)
-        self.run(self.visit, self.caller().dice, PORT, ["PSUBSCRIBE errands __key*__:errand:*"], 5)
-        self.run(self.back_up, self.caller().dice)
+        self.run(self.visit, self.caller().rng, PORT, ABANDONED, PAUSE)
+        self.run(self.visit, self.caller().rng, CLUSTER_CLIENT_PORT, REDIRECTED, PAUSE)
+        self.run(self.visit, self.caller().rng, PORT, ["MONITOR"], PAUSE, 10)
+        self.run(self.visit, self.caller().rng, PORT, ["PSUBSCRIBE errands __key*__:errand:*"], 5)
+        self.run(self.back_up, self.caller().rng)
 
     def play(self, call):
-        while not self.over.wait(call.dice.uniform(0, PAUSE)):
-            errand = call.dice.choice(ERRANDS)
-            call(errand, "errand:*", *requests_of(errand, call.dice))
+        while not self.over.wait(call.rng.uniform(0, PAUSE)):
+            errand = call.rng.choice(ERRANDS)
+            call(errand, "errand:*", *requests_of(errand, call.rng))
 
-    def visit(self, dice, port, errands, seconds, pause=PAUSE):
+    def visit(self, rng, port, errands, seconds, pause=PAUSE):
         """Connects, sends something, reads for a while, and disconnects."""
-        while not self.over.wait(dice.uniform(0, pause)):
+        while not self.over.wait(rng.uniform(0, pause)):
             limit = machine.now() + seconds
-            with contextlib.suppress(OSError), machine.connect((dice.choice(self.hosts), port), seconds) as socket:
-                socket.sendall(b"".join(resp(*words) for words in requests_of(dice.choice(errands), dice)))
+            with contextlib.suppress(OSError), machine.connect((rng.choice(self.hosts), port), seconds) as socket:
+                socket.sendall(b"".join(resp(*words) for words in requests_of(rng.choice(errands), rng)))
                 file = socket.makefile("rb")
                 while machine.now() < limit:
                     read_resp(file)
 
-    def back_up(self, dice):
+    def back_up(self, rng):
         """Does at one node what `corral backup` does, so that its walk and its pause meet the other clients. It may
         stall during the pause, and disconnect at any step."""
-        while not self.over.wait(dice.uniform(0, BACKUP_PAUSE)):
-            with contextlib.suppress(OSError), machine.connect((dice.choice(self.hosts), PORT), 5) as socket:
+        while not self.over.wait(rng.uniform(0, BACKUP_PAUSE)):
+            with contextlib.suppress(OSError), machine.connect((rng.choice(self.hosts), PORT), 5) as socket:
                 file = socket.makefile("rb")
                 steps = ["BEGIN", "READ", "CUT 20", "CUT 0", "RESUME", "READ", "CUT 20", "FINISH", "READ", "DONE"]
-                while steps and dice.random() > 0.02:
+                while steps and rng.random() > 0.02:
                     socket.sendall(resp("CORRAL", "BACKUP", *steps[0].split()))
                     if isinstance(reply := read_resp(file), Error):
                         break
                     if steps[0] != "READ" or reply[0] != b"0":  # the walk has ended
                         steps.pop(0)
-                    machine.sleep(dice.choice([0, 0.002, 0.03]))
+                    machine.sleep(rng.choice([0, 0.002, 0.03]))
 
     def violations(self, upsets):
         """A running script or transaction cannot wait for a link that is replaced at this moment (cluster/OPERATING.md)."""

@@ -49,16 +49,16 @@ class Fates(Callers):
     def __init__(self, *scene):
         super().__init__(*scene)
         self.lives, self.numbers = [], itertools.count()
-        self.fates = [fate for fate in FATES if self.dice.random() < OFTEN] or FATES
+        self.fates = [fate for fate in FATES if self.rng.random() < OFTEN] or FATES
         for _ in range(CLIENTS):
             self.run(self.play, self.caller())
 
     def play(self, call):
         lives = []
-        while not self.over.wait(call.dice.uniform(0, PAUSE)):
+        while not self.over.wait(call.rng.uniform(0, PAUSE)):
             for _ in range(min(KEYS - len(lives), 4)):
-                key = "%s:%05d" % (call.dice.choice(["fate:kept", "fate:cache"]), next(self.numbers))
-                self.lives.append(Life(key, call.dice.choice(self.fates), call.dice.uniform(0.01, LIFE / 2)))
+                key = "%s:%05d" % (call.rng.choice(["fate:kept", "fate:cache"]), next(self.numbers))
+                self.lives.append(Life(key, call.rng.choice(self.fates), call.rng.uniform(0.01, LIFE / 2)))
                 lives += self.lives[-1:] * self.lives[-1].store(call)
             for life in lives:
                 if now() > life.turn:

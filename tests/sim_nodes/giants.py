@@ -30,8 +30,8 @@ class Giants(Callers):
             self.run(self.play, self.caller(), key)
 
     def play(self, call, key):
-        while not self.over.wait(call.dice.uniform(0, PAUSE)):
-            if call.dice.random() < 0.2:
+        while not self.over.wait(call.rng.uniform(0, PAUSE)):
+            if call.rng.random() < 0.2:
                 number = next(self.numbers)
                 o = call(SET, key, ["EVAL", WRITE, 1, key, number, FIELDS, self.field_bytes])
                 self.history.append(o._replace(value=number))

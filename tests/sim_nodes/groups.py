@@ -25,25 +25,25 @@ class Groups(Callers):
         for db in range(1, CLIENTS + 1):
             name = "group:%d:" % db
             keys = [name + str(n) for n in range(KEYS)]
-            drop = self.dice.choice([["INVALIDATE", "PREFIX", name], ["INVALIDATE", "TAG", name]])
-            self.run(self.play, self.caller(["SELECT", db]), name, keys, drop, self.dice.choices(batch_forms.ALL, k=2))
+            drop = self.rng.choice([["INVALIDATE", "PREFIX", name], ["INVALIDATE", "TAG", name]])
+            self.run(self.play, self.caller(["SELECT", db]), name, keys, drop, self.rng.choices(batch_forms.ALL, k=2))
             for key in keys[:READERS]:
                 self.run(self.heat, self.caller(["SELECT", db]), key)
 
     def play(self, call, name, keys, drop, forms):
         while not self.over.is_set():
-            number, form = next(self.numbers), call.dice.choice(forms)
+            number, form = next(self.numbers), call.rng.choice(forms)
             tags = [] if form == "multi-key" and "PREFIX" in drop else ["TAGS", name]  # MSET takes none
             writes = batch_forms.send(call, form, SET, [["SET", key, number, *tags] for key in keys])
             self.history += [o._replace(value=number) for o in writes]
-            self.over.wait(call.dice.uniform(0, PAUSE))
+            self.over.wait(call.rng.uniform(0, PAUSE))
             call.close()  # any node may drop the group
             o = call(DEL, name, drop)
             self.history += [o._replace(key=key, outcome=OK if o.outcome == OK else UNKNOWN) for key in keys]
-            self.note(batch_forms.send(call, call.dice.choice(forms), GET, [["GET", key] for key in keys]))
+            self.note(batch_forms.send(call, call.rng.choice(forms), GET, [["GET", key] for key in keys]))
 
     def heat(self, call, key):
-        while not self.over.wait(call.dice.uniform(0, HOT_PAUSE)):
+        while not self.over.wait(call.rng.uniform(0, HOT_PAUSE)):
             self.note([call(GET, key, *[["GET", key]] * HOT_READS)])
 
     def note(self, reads):

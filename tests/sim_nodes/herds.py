@@ -6,14 +6,14 @@ from functools import partial
 import batch_herds
 import pages
 from caller import Callers
-from habit_herds import HABITS, HabitHerd
+from framework_herds import BEHAVIOURS, FrameworkHerd
 from herd_history import FILL, QUERY, load_time, not_taken_over, old_versions, reloads, too_many_queries, two_leases
 from history import DEL, GET, MISS, OK
 from machine import Thread, sleep
 
 RULE = "ruled:* park 2000 lease 1000; page:*; soft:* deletes soft; fixed:* addresses fixed"
 # Each seed has about half of these. README.md explains them.
-FEATURES = ["timestamps", "shared", "pools", "slow keys", "expiry", "deletes", "disconnects", "soft deletes", *HABITS,
+FEATURES = ["timestamps", "shared", "pools", "slow keys", "expiry", "deletes", "disconnects", "soft deletes", *BEHAVIOURS,
             "fixed addresses"]
 READERS = 20
 HANDFUL = 14    # queries without a rule: 8 for a new kind of key, and 2 and 4 more if the value is late
@@ -24,8 +24,8 @@ SLOW = 1.3      # the same for a query that outlasts the rule's lease
 
 
 def features_of(seed):
-    dice = random.Random("herds: %d" % seed)
-    return [feature for feature in FEATURES if dice.random() < 0.5]
+    rng = random.Random("herds: %d" % seed)
+    return [feature for feature in FEATURES if rng.random() < 0.5]
 
 
 class Herd:
@@ -35,7 +35,7 @@ class Herd:
         self.lacks_room = False  # the node has had no memory for a lease or for the value
 
     def read(self, call, number):
-        sleep(call.dice.uniform(0, 0.005))
+        sleep(call.rng.uniform(0, 0.005))
         o, token = self.ask(call)
         if o.outcome != OK or o.value is not None:
             self.operations.append(o)
@@ -44,9 +44,9 @@ class Herd:
         self.operations.append(o._replace(kind=QUERY, value=version, connection=number))
         if self.disconnects and sum(o.kind == QUERY for o in self.operations) == 1:
             call.close()
-            if call.dice.random() < 0.5:  # otherwise it fills over a new connection
+            if call.rng.random() < 0.5:  # otherwise it fills over a new connection
                 return
-        sleep(call.dice.choice([QUERIES, SLOW]) if self.is_slow else QUERIES)
+        sleep(call.rng.choice([QUERIES, SLOW]) if self.is_slow else QUERIES)
         value = pages.value_of(version, self.differs)
         o = call(FILL, self.key, ["SETLEASE", self.key, int(token), value] if token else ["SET", self.key, value])
         self.lacks_room |= token is not None and int(token) == 0 or o.value in (0, b"0") or str(o.value).startswith("OOM")
@@ -67,7 +67,7 @@ class Herd:
         return o._replace(value=None, outcome=OK if lease[b"state"] == b"granted" else MISS), lease.get(b"token")
 
     def change(self, call):
-        sleep(call.dice.uniform(0, 2 * QUERIES))
+        sleep(call.rng.uniform(0, 2 * QUERIES))
         self.version += 1
         self.operations.append(call(DEL, self.key, ["DEL", self.key])._replace(value=self.version))
 
@@ -78,7 +78,7 @@ class Herds(Callers):
     def __init__(self, *scene):
         super().__init__(*scene)
         self.herds, self.protection = [], self.plan.options.get("herd-protect")
-        self.features, self.pages, self.habits = self.plan.herds, [], []
+        self.features, self.pages, self.frameworks = self.plan.herds, [], []
         self.applications = {name: [shape(self, alias) for alias in (1, 2, 3)] for name, shape in pages.SHAPES.items()}
         self.run(self.play, self.caller(), [self.caller() for _ in range(READERS)])
         self.batches = []
@@ -86,10 +86,10 @@ class Herds(Callers):
             self.run(self.play_batches, *(self.caller(["SELECT", batch_herds.DB]) for _ in range(1 + batch_herds.READERS)))
 
     def choose(self, usual, *features):
-        return self.dice.choice([usual, *(feature for feature in features if feature in self.features)])
+        return self.rng.choice([usual, *(feature for feature in features if feature in self.features)])
 
     def play_page(self, number, writer):
-        load = self.dice.choice(pages.SLOW) if "slow keys" in self.features and self.dice.random() < 0.3 else pages.QUICK
+        load = self.rng.choice(pages.SLOW) if "slow keys" in self.features and self.rng.random() < 0.3 else pages.QUICK
         shape, cause = self.choose("threads", "pools", "shared"), self.choose("new", "deletes", "expiry", "soft deletes")
         page = pages.Page(self, number, shape, cause, load)
         page.play(self.applications[page.shape], writer)
@@ -97,8 +97,8 @@ class Herds(Callers):
 
     def play_batches(self, writer, *readers):
         """Its threads are not in self.threads, because the other herds wait for those."""
-        while not self.over.wait(writer.dice.uniform(0, 2 * PAUSE)):
-            herd = batch_herds.BatchHerd(self, len(self.batches), self.protection == RULE and writer.dice.random() < 0.6)
+        while not self.over.wait(writer.rng.uniform(0, 2 * PAUSE)):
+            herd = batch_herds.BatchHerd(self, len(self.batches), self.protection == RULE and writer.rng.random() < 0.6)
             tasks = [partial(herd.change, writer), *(partial(herd.read, call) for call in readers)]
             threads = [Thread(task) for task in tasks]
             for thread in threads:
@@ -110,17 +110,17 @@ class Herds(Callers):
 
     def play(self, writer, readers):
         for number in itertools.count():
-            if self.over.wait(self.dice.uniform(0, PAUSE)):
+            if self.over.wait(self.rng.uniform(0, PAUSE)):
                 return
-            if self.protection == RULE and self.dice.random() < 0.5:
+            if self.protection == RULE and self.rng.random() < 0.5:
                 self.play_page(number, writer)
                 continue
-            if self.protection == RULE and self.dice.random() < 0.4 and (habit := self.choose(None, *HABITS)):
-                (herd := HabitHerd(self, number, habit)).play(writer, readers)
-                self.habits.append(herd)
+            if self.protection == RULE and self.rng.random() < 0.4 and (behaviour := self.choose(None, *BEHAVIOURS)):
+                (herd := FrameworkHerd(self, number, behaviour)).play(writer, readers)
+                self.frameworks.append(herd)
                 continue
-            kind = self.dice.choice(["leased", "ruled" if self.protection == RULE else "herd"])
-            is_slow = self.dice.random() < 0.15
+            kind = self.rng.choice(["leased", "ruled" if self.protection == RULE else "herd"])
+            is_slow = self.rng.random() < 0.15
             has_own_prefix = is_slow and not (kind == "leased" and "slow keys" in self.features)
             herd = Herd("%s:%s%d" % (kind, "slow:" * has_own_prefix, number), is_slow, "timestamps" in self.features,
                         kind == "leased" and self.choose(None, "disconnects") is not None)
@@ -157,7 +157,7 @@ class Herds(Callers):
             found += two_leases(herd.operations) if kind == "leased" else []
         for herd in self.batches:
             found += herd.wrong(self.weather.faulty)
-        for herd in self.habits:
+        for herd in self.frameworks:
             found += herd.wrong(self.weather.faulty, upsets + self.weather.moves + self.weather.delays)
         for page in self.pages:
             found += page.wrong(self.weather.faulty + self.weather.moves + self.weather.delays)

@@ -15,7 +15,7 @@ class KeyScans(Callers):
     def __init__(self, *scene):
         super().__init__(*scene)
         self.scans = []  # for each one: when its keys were stored, the keys, and its calls
-        self.count = self.dice.choice([100, 300] if self.plan.is_full else [5, 20, 1000])
+        self.count = self.rng.choice([100, 300] if self.plan.is_full else [5, 20, 1000])
         self.run(self.play, self.caller())
         self.run(self.move, self.caller())
 
@@ -27,8 +27,8 @@ class KeyScans(Callers):
 
     def scan(self, call):
         calls, cursor = [], b"0"
-        while not self.over.wait(call.dice.uniform(0, PAUSE)):
-            if call.dice.random() < 0.2:
+        while not self.over.wait(call.rng.uniform(0, PAUSE)):
+            if call.rng.random() < 0.2:
                 call.close()  # a cursor is valid at each node
             o = call("SCAN", "listed:*", ["SCAN", cursor, "MATCH", "listed:*", "COUNT", self.count])
             if o.outcome == OK:
@@ -39,8 +39,8 @@ class KeyScans(Callers):
         return None
 
     def move(self, call):
-        while not self.over.wait(call.dice.uniform(0, 1)):
-            call("EVAL", "listed:*", ["EVAL", TOUCH, 6, *call.dice.sample(KEYS, 6)])
+        while not self.over.wait(call.rng.uniform(0, 1)):
+            call("EVAL", "listed:*", ["EVAL", TOUCH, 6, *call.rng.sample(KEYS, 6)])
 
     def wrong(self, upsets):
         """While slots move, a scan may leave out their keys (docs/GUARANTEES.md)."""

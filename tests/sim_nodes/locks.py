@@ -31,17 +31,17 @@ class Locks(Callers):
         return o
 
     def play(self, call):
-        while not self.over.wait(call.dice.uniform(0, PAUSE)):
-            key, token = call.dice.choice(list(self.histories)), next(self.tokens)
+        while not self.over.wait(call.rng.uniform(0, PAUSE)):
+            key, token = call.rng.choice(list(self.histories)), next(self.tokens)
             o = self.ask(call, TAKE, key, token, ["SET", key, token, "NX", "GET", "EX", TTL])
             if o.outcome == OK and o.value is None:
                 self.hold(call, key, token)
 
     def hold(self, call, key, token):
         """A script with a second key takes the lock to the joint node."""
-        while not self.over.wait(call.dice.uniform(0, PAUSE)):
-            keys = [key] + [key + ":other"] * (call.dice.random() < 0.15)
-            kind, words = (RELEASE, ["DEL"]) if call.dice.random() < RELEASES else (PROLONG, ["EXPIRE", TTL])
+        while not self.over.wait(call.rng.uniform(0, PAUSE)):
+            keys = [key] + [key + ":other"] * (call.rng.random() < 0.15)
+            kind, words = (RELEASE, ["DEL"]) if call.rng.random() < RELEASES else (PROLONG, ["EXPIRE", TTL])
             o = self.ask(call, kind, key, token, ["EVAL", IF_HELD, len(keys), *keys, token, *words], unit=0.001)
             if kind == RELEASE or o.outcome == OK and o.value is None:
                 return

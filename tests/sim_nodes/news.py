@@ -31,22 +31,22 @@ class News(Callers):
         for _ in range(SENDERS):
             self.run(self.send, self.caller())
         for _ in range(SUBSCRIBERS):
-            self.run(self.subscribe, self.caller().dice)
+            self.run(self.subscribe, self.caller().rng)
 
     def send(self, call):
-        while not self.over.wait(call.dice.uniform(0, PAUSE)):
-            messages = [(call.dice.choice(self.kinds), next(self.numbers)) for _ in range(call.dice.choice([1, 4]))]
+        while not self.over.wait(call.rng.uniform(0, PAUSE)):
+            messages = [(call.rng.choice(self.kinds), next(self.numbers)) for _ in range(call.rng.choice([1, 4]))]
             done = call.pipeline([(kind, "news", [request(kind, n)]) for kind, n in messages])
             self.counts += [o._replace(value=int(o.value)) for o in done if o.kind == PUBLISH and o.outcome == OK]
             self.sent += [o._replace(value=n, connection=call.connection) for o, (_, n) in zip(done, messages)]
 
-    def subscribe(self, dice):
-        while not self.over.wait(dice.uniform(0, PAUSE)):
-            with contextlib.suppress(OSError), machine.connect((host := dice.choice(self.hosts), PORT), SILENCE) as socket:
+    def subscribe(self, rng):
+        while not self.over.wait(rng.uniform(0, PAUSE)):
+            with contextlib.suppress(OSError), machine.connect((host := rng.choice(self.hosts), PORT), SILENCE) as socket:
                 socket.sendall(resp("SUBSCRIBE", "news") + resp("PSUBSCRIBE", "__keyspace@0__:news:*"))
                 file = socket.makefile("rb")
                 if all(isinstance(read_resp(file), list) for _ in range(2)):
-                    self.listen(file, host, now() + dice.uniform(0, STAY))
+                    self.listen(file, host, now() + rng.uniform(0, STAY))
 
     def listen(self, file, host, limit):
         self.stays.append(stay := Operation("SUBSCRIBE", "news", [], now(), now(), OK, host))

@@ -112,7 +112,7 @@ class Page:
         self.form, self.menu, self.index = form_of(workload.plan.seed), "menu:%d" % number, "index:%d" % number
 
     def get(self, call):
-        if self.form == "plain" and self.shape == "shared" and self.workload.dice.random() < 0.3:
+        if self.form == "plain" and self.shape == "shared" and self.workload.rng.random() < 0.3:
             return batch_forms.send(call, "multi-key", GET, [["GET", self.key]])[0]
         return batch_forms.send_beside(call, self.form, GET, ["GET", self.key], ["GET", self.menu])
 
@@ -142,7 +142,7 @@ class Page:
         self.operations.append(call(OTHER, self.key, ["EXISTS", "unrelated"]))
 
     def change(self, call):
-        sleep(call.dice.uniform(0, 1.5 * self.load))
+        sleep(call.rng.uniform(0, 1.5 * self.load))
         self.version += 1
         o = batch_forms.send_beside(call, self.form, DEL, ["DEL", self.key], ["DEL", self.index])
         self.operations.append(o._replace(value=self.version))
@@ -160,10 +160,10 @@ class Page:
             w.run(self.change, writer)
         began = self.missed_at = now()
         while self.goes_on(began) and not w.over.is_set():
-            w.run(w.dice.choice(applications).serve, self.read)
+            w.run(w.rng.choice(applications).serve, self.read)
             sleep(APART)
-            if self.shape == "shared" and w.dice.random() < 0.3:
-                w.run(w.dice.choice(applications).serve, self.read_other)
+            if self.shape == "shared" and w.rng.random() < 0.3:
+                w.run(w.rng.choice(applications).serve, self.read_other)
         for thread in w.threads[first:]:
             thread.join()
         self.read(writer)

@@ -44,12 +44,12 @@ def key_of(client, number):
     return "%s:pipe:{%d:%d}:%d" % ("value" if number % 2 else "cache", client, number % TAGS, number % KEYS)
 
 
-def choose(dice, client, value):
+def choose(rng, client, value):
     """Returns some requests, the keys whose values the last reply begins with, and the writes."""
-    number = dice.randrange(KEYS)
+    number = rng.randrange(KEYS)
     key, twin = key_of(client, number), key_of(client, number + TAGS)
-    keys = [key_of(client, dice.randrange(KEYS)) for _ in range(dice.randint(2, 5))]
-    return dice.choice([
+    keys = [key_of(client, rng.randrange(KEYS)) for _ in range(rng.randint(2, 5))]
+    return rng.choice([
         ([["GET", key]], [key], {}),
         ([["SET", key, value]], [], {key: value}),
         ([["DEL", key]], [], {key: None}),
@@ -72,8 +72,8 @@ class Pipelines(Callers):
         self.run(self.disturb, self.caller())
 
     def send(self, call, client):
-        while not self.over.wait(call.dice.uniform(0, self.pause)):
-            chosen = [choose(call.dice, client, next(self.values)) for _ in range(call.dice.choice(LENGTHS))]
+        while not self.over.wait(call.rng.uniform(0, self.pause)):
+            chosen = [choose(call.rng, client, next(self.values)) for _ in range(call.rng.choice(LENGTHS))]
             done = call.pipeline([(SET if writes else GET, [*reads, *writes][0], requests) for requests, reads, writes in chosen])
             for o, (_, reads, writes) in zip(done, chosen):
                 values = o.value if isinstance(o.value, list) else [o.value]
@@ -81,9 +81,9 @@ class Pipelines(Callers):
                 self.accesses += [Access(SET if value else DEL, key, value, o) for key, value in writes.items()]
 
     def disturb(self, call):
-        while not self.over.wait(call.dice.uniform(0, 3 * self.pause)):
-            keys = [key_of(client, call.dice.randrange(KEYS)) for client in range(CLIENTS)]
-            call(GET, keys[0], *call.dice.choice([[["EVAL", READ_ALL, len(keys), *keys]], [["GET", keys[0]]] * 30]))
+        while not self.over.wait(call.rng.uniform(0, 3 * self.pause)):
+            keys = [key_of(client, call.rng.randrange(KEYS)) for client in range(CLIENTS)]
+            call(GET, keys[0], *call.rng.choice([[["EVAL", READ_ALL, len(keys), *keys]], [["GET", keys[0]]] * 30]))
 
     def wrong(self, _):
         return check(self.accesses, self.may_miss)

@@ -15,8 +15,8 @@ import writes
 from clients import SPECIAL, WORKLOADS
 from cluster import SECRET_FILE
 
-# `pause` is the time before the step. `dice` seeds the choices that depend on which nodes run at that moment.
-Step = collections.namedtuple("Step", "number kind pause length dice")
+# `pause` is the time before the step. `seed` determines the choices that depend on which nodes run at that moment.
+Step = collections.namedtuple("Step", "number kind pause length seed")
 
 # Each option is set in this share of the seeds, to one of these values.
 OPTIONS = {
@@ -111,9 +111,9 @@ class Plan:
         if self.is_full and self.options.get("cluster-handover-rate") == "64kb":
             self.options["cluster-handover-rate"] = "512kb"  # otherwise each planned stop takes a minute
         self.evicts = self.is_full and how == "evict"
-        dice = random.Random("policy: %d" % self.seed)
-        if self.is_full and dice.random() < 0.3:  # the other seeds have the default, allkeys-adaptive
-            self.options.setdefault("maxmemory-policy", dice.choice(["allkeys-s3fifo", "allkeys-lru"]))
+        rng = random.Random("policy: %d" % self.seed)
+        if self.is_full and rng.random() < 0.3:  # the other seeds have the default, allkeys-adaptive
+            self.options.setdefault("maxmemory-policy", rng.choice(["allkeys-s3fifo", "allkeys-lru"]))
 
     def keeps(self, key):
         return any(key.startswith(word[:-1]) for word in self.options.get("keep", "").split())
@@ -132,14 +132,14 @@ class Plan:
 
     def choose_arbiter(self, nodes_needed):
         """An arbiter is one of the first voters, and has the weight 0."""
-        dice = random.Random("arbiter: %d" % self.seed)
-        self.arbiter = dice.randint(1, 3) if dice.random() < ARBITERS and self.nodes >= nodes_needed else None
+        rng = random.Random("arbiter: %d" % self.seed)
+        self.arbiter = rng.randint(1, 3) if rng.random() < ARBITERS and self.nodes >= nodes_needed else None
 
     def choose_lone_fault(self):
-        dice = random.Random("lone fault: %d" % self.seed)
-        if self.nodes >= 3 and self.state_files and self.has_faults and dice.random() < LONE_FAULTS:
+        rng = random.Random("lone fault: %d" % self.seed)
+        if self.nodes >= 3 and self.state_files and self.has_faults and rng.random() < LONE_FAULTS:
             self.clients.append("impatient")
-            self.steps.append(self.steps[-1]._replace(number=len(self.steps) + 1, kind="lone_fault", dice=dice.random()))
+            self.steps.append(self.steps[-1]._replace(number=len(self.steps) + 1, kind="lone_fault", seed=rng.random()))
 
     def delays_cache(self):
         """Returns true if a failed node may hold up requests for the cache keys of other nodes (README.md)."""
@@ -202,8 +202,8 @@ class Plan:
 
     def choose_disks(self):
         """Without `vote_files`, each node loses its votes before it starts."""
-        dice = random.Random("votes: %d" % self.seed)
-        self.sync_time, self.vote_files = dice.choice([0, 0.0005, 0.005, 0.03]), dice.random() < 0.85
+        rng = random.Random("votes: %d" % self.seed)
+        self.sync_time, self.vote_files = rng.choice([0, 0.0005, 0.005, 0.03]), rng.random() < 0.85
 
     def choose_machine(self):
         """These choices have their own random numbers, so that a change of the plans does not change the scenarios."""

@@ -31,15 +31,15 @@ class Pushes(Callers):
 
     def produce(self, call):
         while not self.over.is_set():
-            jobs = ["push:job:%d" % next(self.numbers) for _ in range(call.dice.choice([1, 2, 6]))]
+            jobs = ["push:job:%d" % next(self.numbers) for _ in range(call.rng.choice([1, 2, 6]))]
             call.pipeline([(SET, job, [["SET", job, 1, "EX", 20]]) for job in jobs])
-            self.over.wait(call.dice.uniform(0, PAUSE))  # so that a delay of a node can begin between the two writes
-            queues = ["push:queue:%d" % call.dice.randrange(QUEUES) for _ in range(call.dice.choice([1, len(jobs)]))]
-            limits = call.dice.choice(LIMITS)
+            self.over.wait(call.rng.uniform(0, PAUSE))  # so that a delay of a node can begin between the two writes
+            queues = ["push:queue:%d" % call.rng.randrange(QUEUES) for _ in range(call.rng.choice([1, len(jobs)]))]
+            limits = call.rng.choice(LIMITS)
             stores = [(SET, job, [["SET", job, 2, "EX", 20]]) for job in jobs]
             pushes = [(SET, queue, [["LPUSH", queue, job], *([command, queue, *words] for command, *words in limits)])
                       for job, queue in zip(jobs, itertools.cycle(queues))]
-            done = call.pipeline(call.dice.choice([stores + pushes, list(itertools.chain(*zip(stores, pushes)))]))
+            done = call.pipeline(call.rng.choice([stores + pushes, list(itertools.chain(*zip(stores, pushes)))]))
             self.writes.update((o.key, o) for o in done if o.key in jobs)
 
     def work(self, call, queue):

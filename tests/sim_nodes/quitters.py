@@ -6,7 +6,7 @@ import itertools
 
 import job_history
 import machine
-from caller import PATIENCE, Callers
+from caller import CLIENT_TIMEOUT, Callers
 from dialects import Error, read_resp, resp
 from history import MISS, OK, UNKNOWN, Operation
 from job_history import ADD, POP
@@ -37,14 +37,14 @@ class Quitters(Callers):
             self.run(self.play, self.caller())
 
     def play(self, call):
-        while not self.over.wait(call.dice.uniform(0, PAUSE)):
-            queue, (add, pops) = "quit:%d" % next(self.numbers), call.dice.choice([LIST, LIST, SORTED])
-            add, pop = ([queue if word == "QUEUE" else word for word in words] for words in (add, call.dice.choice(pops)))
-            history, wait = [], call.dice.choice([0, 0.05]) + MOMENT
-            worker = machine.Thread(lambda: history.append(self.quit(call.dice.choice(self.hosts), queue, pop, wait)))
+        while not self.over.wait(call.rng.uniform(0, PAUSE)):
+            queue, (add, pops) = "quit:%d" % next(self.numbers), call.rng.choice([LIST, LIST, SORTED])
+            add, pop = ([queue if word == "QUEUE" else word for word in words] for words in (add, call.rng.choice(pops)))
+            history, wait = [], call.rng.choice([0, 0.05]) + MOMENT
+            worker = machine.Thread(lambda: history.append(self.quit(call.rng.choice(self.hosts), queue, pop, wait)))
             call.connect()
             worker.start()
-            sleep(wait - call.dice.uniform(0, MOMENT) * call.dice.random())
+            sleep(wait - call.rng.uniform(0, MOMENT) * call.rng.random())
             added = call(ADD, queue, [*add, JOB])._replace(value=JOB)
             worker.join()
             if history[0].outcome == OK:  # then the queue must be empty
@@ -54,7 +54,7 @@ class Quitters(Callers):
     def quit(self, host, queue, pop, wait):
         o = Operation(POP, queue, None, now(), None, MISS, host)
         try:
-            socket = machine.connect((host, PORT), PATIENCE)
+            socket = machine.connect((host, PORT), CLIENT_TIMEOUT)
         except OSError:
             return o._replace(end=now())
         try:

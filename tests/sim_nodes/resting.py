@@ -53,15 +53,15 @@ class Resting(Callers):
         return not self.over.is_set()
 
     def play(self):
-        while self.rest(self.dice.uniform(0, PAUSE)):
+        while self.rest(self.rng.uniform(0, PAUSE)):
             begin, missing = now(), self.read()
             if not resting_history.is_upset(self.weather.faulty, begin, now()):  # otherwise they may still be there
                 self.write(missing)
-            if self.dice.random() < CHANGES:
-                self.write(self.dice.sample(self.keys, 10))
-            self.call.pipeline([("EXPIRE", key, [["EXPIRE", key, 3600, "XX"]]) for key in self.dice.sample(self.keys, TOUCHES)])
-            while now() < self.weather.hurry_until and not self.over.wait(self.dice.uniform(0, HURRIED)):
-                self.write(self.dice.sample(self.keys, 2) + self.new_keys(8))
+            if self.rng.random() < CHANGES:
+                self.write(self.rng.sample(self.keys, 10))
+            self.call.pipeline([("EXPIRE", key, [["EXPIRE", key, 3600, "XX"]]) for key in self.rng.sample(self.keys, TOUCHES)])
+            while now() < self.weather.hurry_until and not self.over.wait(self.rng.uniform(0, HURRIED)):
+                self.write(self.rng.sample(self.keys, 2) + self.new_keys(8))
 
     def wrong(self, upsets):
         w, end = self.weather, now()

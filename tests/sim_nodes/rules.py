@@ -23,9 +23,9 @@ class Rules(Callers):
             self.run(self.play, self.caller())
 
     def play(self, call):
-        pause = call.dice.choice([0, 1]) * call.dice.random()
+        pause = call.rng.choice([0, 1]) * call.rng.random()
         while not self.over.wait(pause):
-            option, pause = call.dice.choice(OPTIONS), call.dice.uniform(0, PAUSE)
+            option, pause = call.rng.choice(OPTIONS), call.rng.uniform(0, PAUSE)
             words = ["unused%d:*" % next(self.numbers), self.plan.options.get(option)]
             value = (" " if option == "keep" else "; ").join(filter(None, words))
             call.close()  # its node may have stopped since the last change

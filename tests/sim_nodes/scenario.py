@@ -19,7 +19,7 @@ from machine import now, sleep
 from plan import Plan
 from workload import PORT, Gone
 
-PATIENCE = 30  # seconds for a reply, or for something that a scenario waits for
+MAX_WAIT = 30  # seconds for a reply, or for something that a scenario waits for
 LOOK = 0.01    # seconds between two looks
 CLIENT_PORT = PORT + 10000
 
@@ -58,7 +58,7 @@ class Scene:
     # ---- requests ----
 
     def client(self, k, port=PORT):
-        return Connection(k, port, PATIENCE)
+        return Connection(k, port, MAX_WAIT)
 
     def memcached_client(self, k):
         return self.client(k, MEMCACHE_PORT)
@@ -95,7 +95,7 @@ class Scene:
 
     def info(self, k, field):
         """Returns a field of INFO, as an integer if it is one. A node closes the connection if its leases have just ended."""
-        text = self.until(lambda: self.nodes.ask(k, "INFO", "all", patience=PATIENCE))
+        text = self.until(lambda: self.nodes.ask(k, "INFO", "all", timeout=MAX_WAIT))
         value = re.search(r"^%s:(.*)\r$" % field, text, re.MULTILINE)[1]
         return int(value) if value.isdigit() else value
 
@@ -140,7 +140,7 @@ class Scene:
         self.until_stopped(*some)
 
     def until_stopped(self, *some, code=0):
-        self.until(lambda: not set(some) & set(self.nodes.running()), steps.PATIENCE)
+        self.until(lambda: not set(some) & set(self.nodes.running()), steps.SETTLE_TIMEOUT)
         codes = {k: ended_with for k, ended_with, _ in self.nodes.exits if k in some}
         assert set(codes.values()) <= {code}, "the exit codes are %s" % codes
         if code != 0:  # story.py would complain about it
@@ -159,14 +159,14 @@ class Scene:
         return all(held) and sum(held) == 1024 and len({str(self.nodes.ask(k, "CLUSTER", "SLOTS")) for k in some}) == 1
 
     def until_agreed(self, *some, moving=False):
-        self.until(lambda: self.agree(*some, moving=moving), 2 * PATIENCE, look=0.1)
+        self.until(lambda: self.agree(*some, moving=moving), 2 * MAX_WAIT, look=0.1)
 
     def until_voting(self, voters=3):
         """Waits until the nodes agree and know so many voters. A voter that has just started is silent for a while."""
         def all_vouch():
             every = map(self.nodes.figures, self.nodes.running())
             return all(figures.get("seats") == figures.get("seats_vouching") == str(voters) for figures in every)
-        self.until(lambda: all_vouch() and self.agree(), 3 * PATIENCE, look=0.1)
+        self.until(lambda: all_vouch() and self.agree(), 3 * MAX_WAIT, look=0.1)
 
     def start_all_again(self):
         """Waits for the end of all nodes, starts them, and waits until they serve. This takes only some seconds."""
@@ -200,7 +200,7 @@ class Scene:
 
     # ---- time ----
 
-    def until(self, condition, seconds=PATIENCE, look=LOOK):
+    def until(self, condition, seconds=MAX_WAIT, look=LOOK):
         """Waits until `condition` returns something true, and returns this."""
         limit = now() + seconds
         while not (result := condition()):
@@ -222,7 +222,7 @@ class Scene:
         """Returns true if one of these nodes (by default any node) has written this text."""
         return any(text in self.log_of(k) for k in some or self.nodes.places if os.path.exists(self.nodes.log(k)))
 
-    def until_logged(self, k, text, seconds=PATIENCE):
+    def until_logged(self, k, text, seconds=MAX_WAIT):
         """Waits until node K writes this text once more."""
         before = self.log_of(k).count(text)
         self.until(lambda: self.log_of(k).count(text) > before, seconds, look=0.001)
@@ -234,7 +234,7 @@ class Scene:
         thread.start()
 
         def result():
-            thread.join(PATIENCE)
+            thread.join(MAX_WAIT)
             assert results, "a task has failed, or has not ended"
             return results[0]
         return result

@@ -54,9 +54,9 @@ def transaction(words, other):
 
 
 class Session:
-    def __init__(self, name, dice, key_length):
-        kind = dice.choice(list(TYPES))
-        self.name, self.type, self.padding = "%s:%s" % (name, kind), TYPES[kind], "x" * dice.choice([0, 100, 600])
+    def __init__(self, name, rng, key_length):
+        kind = rng.choice(list(TYPES))
+        self.name, self.type, self.padding = "%s:%s" % (name, kind), TYPES[kind], "x" * rng.choice([0, 100, 600])
         self.key = self.name.ljust(key_length, KEY_PADDING)
         self.history, self.known, self.numbers = [], [], itertools.count(1)
 
@@ -73,26 +73,26 @@ class Sessions(Callers):
         self.owners, self.names = [], itertools.count()
         for db in [KEPT_DB] + [0] * (CLIENTS - 1):
             self.owners.append((self.caller(["SELECT", db]), []))
-            self.run(self.play, *self.owners[-1], "own" if db else "session", self.dice.choice([0, 0.03, 0.1, 0.3]))
-        if self.dice.random() < 0.6:
+            self.run(self.play, *self.owners[-1], "own" if db else "session", self.rng.choice([0, 0.03, 0.1, 0.3]))
+        if self.rng.random() < 0.6:
             self.run(self.sweep, self.caller(["SELECT", CACHE_DB]))
 
     def play(self, call, every, prefix, travels):
         """`travels` is the share of the requests that need a second key."""
         def new():
-            every.append(Session("%s:%d" % (prefix, next(self.names)), dice, limits.key_length(self.plan, dice)))
+            every.append(Session("%s:%d" % (prefix, next(self.names)), rng, limits.key_length(self.plan, rng)))
             return every[-1]
 
-        dice = call.dice
+        rng = call.rng
         live, deleted = [new() for _ in range(KEYS)], collections.deque(maxlen=DELETED)
-        while not self.over.wait(dice.uniform(0, PAUSE)):
-            way = dice.choice([declared, undeclared, transaction] if dice.random() < travels else [plain, plain, script])
+        while not self.over.wait(rng.uniform(0, PAUSE)):
+            way = rng.choice([declared, undeclared, transaction] if rng.random() < travels else [plain, plain, script])
             if way is undeclared and self.weather.declares_keys:
                 way = declared
-            session, other = dice.sample(live, 2)
-            kind = dice.choices([ADD, REMOVE, READ, "EXPIRE", DEL], [24, 6, 12, 2, 1])[0]
+            session, other = rng.sample(live, 2)
+            kind = rng.choices([ADD, REMOVE, READ, "EXPIRE", DEL], [24, 6, 12, 2, 1])[0]
             if kind == READ:
-                self.read(call, dice.choice([*live, *deleted]), way, other.key)
+                self.read(call, rng.choice([*live, *deleted]), way, other.key)
             elif kind == "EXPIRE":
                 call(kind, session.name, *way(session.words("EXPIRE K 3600"), other.key))
             else:
@@ -105,7 +105,7 @@ class Sessions(Callers):
         if kind == DEL:
             request, number = "DEL K", 0
         elif kind == REMOVE and session.known and session.type.remove:
-            request, number = session.type.remove, session.known.pop(call.dice.randrange(len(session.known)))
+            request, number = session.type.remove, session.known.pop(call.rng.randrange(len(session.known)))
         else:
             kind, request, number = ADD, session.type.add, next(session.numbers)
         o = call(kind, session.name, *way(session.words(request, number), other))
@@ -121,11 +121,11 @@ class Sessions(Callers):
         session.history.append(o._replace(value=[int(member.partition(b"-")[0]) for member in members]))
 
     def sweep(self, call):
-        drops = self.dice.sample([["FLUSHDB"], ["INVALIDATE", "PREFIX", "page:"], ["INVALIDATE", "TAG", "pages"],
-                                  ["INVALIDATE", "TAG", "pages", *LONG_TAGS]], 2)
-        while not self.over.wait(call.dice.uniform(0, SWEEP_PAUSE)):
+        drops = self.rng.sample([["FLUSHDB"], ["INVALIDATE", "PREFIX", "page:"], ["INVALIDATE", "TAG", "pages"],
+                                 ["INVALIDATE", "TAG", "pages", *LONG_TAGS]], 2)
+        while not self.over.wait(call.rng.uniform(0, SWEEP_PAUSE)):
             call("SET", "page:*", *(["SET", "page:%d" % n, "text", "TAGS", "pages"] for n in range(5)))
-            call("DROP", "page:*", call.dice.choice(drops))
+            call("DROP", "page:*", call.rng.choice(drops))
 
     def wrong(self, upsets):
         for call, every in self.owners:

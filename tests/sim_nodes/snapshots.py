@@ -39,10 +39,10 @@ class Snapshots(Callers):
     def play(self, call):
         """After a write has failed, its key may stay behind, so the client takes new ones."""
         series, numbers = 0, itertools.count()
-        while not self.over.wait(call.dice.uniform(0, PAUSE)):
+        while not self.over.wait(call.rng.uniform(0, PAUSE)):
             keys = [f"snapshot:{series}:{n}" for n in range(KEYS)]
-            if call.dice.random() < 0.2:
-                call(GET, keys[0], ["LCS", *call.dice.sample(keys, 2)])
+            if call.rng.random() < 0.2:
+                call(GET, keys[0], ["LCS", *call.rng.sample(keys, 2)])
             self.is_writing = True
             readers = [machine.Thread(lambda reader=reader: self.read(reader, keys)) for reader in self.readers]
             for reader in readers:

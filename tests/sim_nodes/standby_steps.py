@@ -275,7 +275,7 @@ def undisturbed(w):
 
 def watch(w, kind, some, is_over):
     """These nodes must stay protected."""
-    limit = now() + steps.PATIENCE
+    limit = now() + steps.SETTLE_TIMEOUT
     while all(look(w, kind, k) in ALLOWED[kind] for k in some) and not is_over() and now() < limit:
         sleep(w.random.uniform(0, 0.15))
 

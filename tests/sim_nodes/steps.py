@@ -19,7 +19,7 @@ from resting_history import LATELY
 from workload import PORT
 
 AFTERMATH = 10  # seconds after a fault in which the cluster may still find out that keys are lost
-PATIENCE = 150  # seconds for a node to stop, or for the nodes to agree
+SETTLE_TIMEOUT = 150  # seconds for a node to stop, or for the nodes to agree
 READY = 15      # seconds for which an operator waits before giving up a step
 RESERVED = 17   # leases after a start in which the voters wait for nodes with saved items
 LOOK = 0.25     # seconds between two looks at the cluster
@@ -91,7 +91,7 @@ class Weather:
 
     def play(self, step):
         sleep(step.pause)
-        self.random, self.length = random.Random(step.dice), step.length
+        self.random, self.length = random.Random(step.seed), step.length
         self.say("step %d: %s" % (step.number, step.kind))
         if self.nodes.serving() or step.kind == "join":
             {**PLANNED, **FAULTS, **DRILLS, **SINGLE, **STANDBYS, **VOTERS, **LOSSES}[step.kind](self)
@@ -212,10 +212,10 @@ class Weather:
         return not self.plan.state_files and 2 * len(voters & set(self.nodes.serving()) - set(some)) < len(voters)
 
     def wait(self, complaint, condition):
-        limit = now() + PATIENCE
+        limit = now() + SETTLE_TIMEOUT
         while not condition():
             if now() > limit:
-                raise Stuck("%s within %d s" % (complaint, PATIENCE))
+                raise Stuck("%s within %d s" % (complaint, SETTLE_TIMEOUT))
             sleep(LOOK)
 
     def settle(self):
@@ -471,7 +471,7 @@ def long_script(w):
     k, seconds = w.one(), min(w.length, 4)
     w.length = 0
     w.fault("node %d runs a script of %.3f s" % (k, seconds),
-            lambda: w.nodes.ask(k, "EVAL", BUSY, 0, seconds, patience=seconds + 1), lambda: None, w.faulty, w.delays)
+            lambda: w.nodes.ask(k, "EVAL", BUSY, 0, seconds, timeout=seconds + 1), lambda: None, w.faulty, w.delays)
 
 
 @step(DRILLS)
@@ -556,12 +556,12 @@ def break_connections(w, k):
 @step(FAULTS)
 def broken_links(w):
     """A firewall forgets the connections of a node again and again."""
-    k, dice, seconds = w.one(), w.random, min(w.length, 2)
+    k, rng, seconds = w.one(), w.random, min(w.length, 2)
 
     def forgets():
         for _ in range(1 + int(seconds * 10)):
             break_connections(w, k)
-            sleep(dice.uniform(0, 0.2))
+            sleep(rng.uniform(0, 0.2))
     w.length = 0
     w.fault("the connections of node %d break" % k, forgets, lambda: None, w.faulty)
 

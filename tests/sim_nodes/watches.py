@@ -21,18 +21,18 @@ class Watches(Callers):
             self.run(self.play, self.caller())
 
     def play(self, call):
-        while not self.over.wait(call.dice.uniform(0, PAUSE)):
-            if not self.try_once(call, call.dice.choice(KEYS)):
+        while not self.over.wait(call.rng.uniform(0, PAUSE)):
+            if not self.try_once(call, call.rng.choice(KEYS)):
                 call.close()
 
     def try_once(self, call, key):
         """Returns false if the connection may still watch a key."""
-        other = [key + ":other"] * call.dice.randrange(2)  # it is probably on another node
+        other = [key + ":other"] * call.rng.randrange(2)  # it is probably on another node
         if (watch := call("WATCH", key, ["WATCH", key, *other])).outcome != OK:
             return False
         if (read := call(GET, key, ["GET", key])).outcome != OK:
             return False
-        sleep(call.dice.choice([0, 0.05, 0.05, 1.5]) * call.dice.random())
+        sleep(call.rng.choice([0, 0.05, 0.05, 1.5]) * call.rng.random())
         number = next(self.numbers)
         write = call(SET, key, ["MULTI"], ["SET", key, number], *(["INCR", name] for name in other), ["EXEC"])
         self.attempts[key].append(Attempt(

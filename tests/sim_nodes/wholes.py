@@ -70,8 +70,8 @@ class Wholes(Callers):
         self.history, self.stopped, self.numbers = [], {}, itertools.count(1)
         self.reads_ahead = random.Random("read ahead %d" % self.seed).random() < 0.5
         for group in range(GROUPS):
-            write = self.dice.choice([script, undeclared, transaction, mset])
-            name = "whole:{%d}:" % group if write is mset or self.dice.random() < 0.4 else "whole:%d:" % group
+            write = self.rng.choice([script, undeclared, transaction, mset])
+            name = "whole:{%d}:" % group if write is mset or self.rng.random() < 0.4 else "whole:%d:" % group
             for _ in range(CLIENTS):
                 self.run(self.play, self.caller(), write, name, [name + part for part in "abc"])
 
@@ -81,16 +81,16 @@ class Wholes(Callers):
         return ["EVAL", READ, 3, *keys]
 
     def play(self, call, write, name, keys):
-        while not self.over.wait(call.dice.uniform(0, PAUSE)):
-            if call.dice.random() < 0.5:
-                in_place = self.plan.options.get("cluster-transactions") != "split" and call.dice.random() < 0.5
+        while not self.over.wait(call.rng.uniform(0, PAUSE)):
+            if call.rng.random() < 0.5:
+                in_place = self.plan.options.get("cluster-transactions") != "split" and call.rng.random() < 0.5
                 o = call(GET, name, *(reading_transaction(write, keys) if in_place else [self.read(name, keys)]))
                 self.history.append(o._replace(value=tuple(map(number_in, o.value))) if o.outcome == OK else o)
                 continue
             if write is undeclared and self.weather.declares_keys:
                 continue
             number = next(self.numbers)
-            o = call(SET, name, *write(keys, ("%d:" % number).ljust(call.dice.choice(SIZES), "x")))
+            o = call(SET, name, *write(keys, ("%d:" % number).ljust(call.rng.choice(SIZES), "x")))
             if write is undeclared and o.outcome != OK and (o.value is None or "CLUSTERDOWN" in o.value):
                 self.stopped[number] = o
                 o = o._replace(outcome=UNKNOWN)

@@ -7,7 +7,7 @@ import itertools
 
 import limits
 import machine
-from caller import PATIENCE, Callers
+from caller import CLIENT_TIMEOUT, Callers
 from cluster import MEMCACHE_PORT
 from dialects import line_of
 from history import OK, Operation
@@ -53,7 +53,7 @@ class Failed(Exception):
 def ask_memcached(host, words):
     text = " ".join(word.decode() if isinstance(word, bytes) else str(word) for word in words)
     try:
-        with machine.connect((host, MEMCACHE_PORT), PATIENCE) as socket:
+        with machine.connect((host, MEMCACHE_PORT), CLIENT_TIMEOUT) as socket:
             socket.sendall(text.replace(" | ", "\r\n").encode() + b"\r\nmn\r\n")
             file = socket.makefile("rb")
             reply = b" ".join(iter(lambda: line_of(file), b"MN"))
@@ -147,23 +147,23 @@ class Writes(Callers):
     def __init__(self, *scene):
         super().__init__(*scene)
         self.trials, model = [], Model(*scene)
-        cases = enumerate(itertools.chain(*(self.dice.sample(CASES, len(CASES)) for _ in range(ROUNDS))))
+        cases = enumerate(itertools.chain(*(self.rng.sample(CASES, len(CASES)) for _ in range(ROUNDS))))
         for _ in range(CLIENTS):
             self.run(self.play, self.caller(), model.caller(), cases)
 
     def play(self, call, model, cases):
         """Without a hash tag, the keys of a case usually meet at the joint node."""
-        dice, large = call.dice, 0.1 if self.plan.is_full else 0.7
+        rng, large = call.rng, 0.1 if self.plan.is_full else 0.7
         for number, (kind, case) in cases:
-            if self.over.wait(dice.uniform(0, PAUSE)):
+            if self.over.wait(rng.uniform(0, PAUSE)):
                 return
             longest = limits.MEMCACHE_KEY_MAX if case[0].islower() else limits.STORE_KEY_MAX
-            trial = Trial(dice.choice(["write:%d", "write:{%d}"]) % number, kind, case, dice.random() < large,
-                          limits.key_length(self.plan, dice, longest), limits.value_length(self.plan, dice, PAD_LENGTH))
+            trial = Trial(rng.choice(["write:%d", "write:{%d}"]) % number, kind, case, rng.random() < large,
+                          limits.key_length(self.plan, rng, longest), limits.value_length(self.plan, rng, PAD_LENGTH))
             with contextlib.suppress(Failed):
                 trial.play(call, model)
                 self.trials.append(trial)
-                dice.choice(self.trials).look(call)
+                rng.choice(self.trials).look(call)
 
     def wrong(self, upsets):
         call = self.caller()

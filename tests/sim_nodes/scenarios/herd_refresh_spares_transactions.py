@@ -86,5 +86,5 @@ def play(s):
     check_reads(s, HOLDER, keys)
     check_reads(s, 1, keys)
     with s.cut([1], [HOLDER]):  # node 3 passes the requests on
-        s.until(lambda: s.nodes.ask(1, "SET", next(keys["off"]), "value", patience=5))
+        s.until(lambda: s.nodes.ask(1, "SET", next(keys["off"]), "value", timeout=5))
         check_reads(s, 1, keys, [get, watched])

@@ -11,7 +11,7 @@ def network_fails(s):
 
 
 def until_written(s, key):
-    s.until(lambda: s.nodes.ask(1, "SET", key, "new", patience=0.2) == "OK", look=0.1)
+    s.until(lambda: s.nodes.ask(1, "SET", key, "new", timeout=0.2) == "OK", look=0.1)
 
 
 def play(s):

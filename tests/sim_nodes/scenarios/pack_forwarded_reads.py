@@ -32,9 +32,9 @@ def writes_do_not_overtake(s, pages):
 
 def holder_leaves(s, pages):
     def read(k):
-        client, dice = s.client(k), random.Random(k)
+        client, rng = s.client(k), random.Random(k)
         while 2 in s.nodes.running():
-            key = dice.choice(list(pages))
+            key = rng.choice(list(pages))
             assert client("GET", key) == pages[key]
             sleep(0.02)
 

@@ -11,15 +11,15 @@ PAIRS = [["%s:{%s%d}:%s" % (kind, kind, n, name) for name in "ab"] for kind in (
 
 def play(s):
     def work(number):
-        client, dice = s.client(number % 3 + 1), random.Random(number)
+        client, rng = s.client(number % 3 + 1), random.Random(number)
         while not is_over:
-            keys = dice.sample(dice.choice(PAIRS), 2)
-            if dice.random() < 0.3:
+            keys = rng.sample(rng.choice(PAIRS), 2)
+            if rng.random() < 0.3:
                 borrow(client, keys[1])
-            assert client.pipeline(script_requests(client, dice.choice(["EVAL", "MULTI"]), *keys))[-1] in (0, [0])
-            first, second = client.pipeline([["MULTI"], ["MGET", *dice.choice(PAIRS)], ["EXEC"]])[-1][0]
+            assert client.pipeline(script_requests(client, rng.choice(["EVAL", "MULTI"]), *keys))[-1] in (0, [0])
+            first, second = client.pipeline([["MULTI"], ["MGET", *rng.choice(PAIRS)], ["EXEC"]])[-1][0]
             assert first == second
-            sleep(dice.uniform(0, 0.1))
+            sleep(rng.uniform(0, 0.1))
 
     standbys.begin(s)
     s.store(1, sum(PAIRS, []), 0)

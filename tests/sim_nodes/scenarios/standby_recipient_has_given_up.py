@@ -9,7 +9,7 @@ def play(s):
     keys = standbys.join_slowly(s, voters=5).at(6)
     donor = s.nodes.standby_of(s.nodes.standby_of(6))
     with s.frozen(donor, s.nodes.standby_of(donor)):
-        s.until(lambda: s.nodes.ask(6, "DEL", *keys, patience=10) is not None, 90)
+        s.until(lambda: s.nodes.ask(6, "DEL", *keys, timeout=10) is not None, 90)
         s.nodes.kill(6)
     for k in s.nodes.running():
         s.until(lambda: s.nodes.ask(k, "CONFIG", "SET", "cluster-handover-rate", "64mb"))

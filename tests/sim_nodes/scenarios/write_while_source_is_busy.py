@@ -14,5 +14,5 @@ def play(s):
     moving, second = [next(moving) for _ in range(20)], s.client(2)
     assert second("LLEN", moving[0]) == 1  # the nodes are connected
     first.send(["EVAL", BUSY, 0, 3])
-    s.until(lambda: s.nodes.ask(1, "PING", patience=0.05) is None)
+    s.until(lambda: s.nodes.ask(1, "PING", timeout=0.05) is None)
     assert [second("RPUSH", key, "y") for key in moving] == [2] * len(moving)

@@ -167,7 +167,7 @@ static void streams_keep_the_order_and_report_their_end(void **state)
     uint64_t stream;
 
     (void)state;
-    world_set_weather(w, (struct world_weather){.delay_us = 100, .jitter_us = 1000, .loss = 0.2});
+    world_set_network(w, (struct world_network){.delay_us = 100, .jitter_us = 1000, .loss = 0.2});
     boot(w, &a, 0);
     boot(w, &b, 1);
     stream = a.out.open_stream(a.out.ctx, &to);
@@ -181,7 +181,7 @@ static void streams_keep_the_order_and_report_their_end(void **state)
     assert_int_equal(b.ended[STREAM_CLOSED], 0);
     assert_false(a.out.send_stream(a.out.ctx, stream, slice_of("3")));
 
-    world_set_weather(w, (struct world_weather){.delay_us = 100});
+    world_set_network(w, (struct world_network){.delay_us = 100});
     assert_true(a.out.open_stream(a.out.ctx, &nobody) != 0);
     world_run(w, SECOND);
     assert_int_equal(a.ended[STREAM_REFUSED], 1);
@@ -205,7 +205,7 @@ static uint64_t trace_of(uint64_t seed)
     struct echo nodes[5];
     uint64_t trace;
 
-    world_set_weather(w, (struct world_weather){100, 5000, 0.1, 0.1, 0.1, 20 * MS});
+    world_set_network(w, (struct world_network){100, 5000, 0.1, 0.1, 0.1, 20 * MS});
     for (unsigned i = 0; i < 5; i++)
         boot(w, &nodes[i], i);
     for (unsigned i = 0; i < 1000; i++) {

@@ -15,7 +15,7 @@ def losing_nothing(s):
     """Yields the node that falls ill. A client keeps writing one of its keys."""
     def write():
         for number in itertools.takewhile(lambda _: not is_over, itertools.count()):
-            if s.nodes.ask(ill, "SADD", key, number, patience=3):
+            if s.nodes.ask(ill, "SADD", key, number, timeout=3):
                 acknowledged.add(str(number))
             sleep(0.2)
 

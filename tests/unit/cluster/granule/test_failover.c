@@ -268,9 +268,9 @@ static void crash_at_each_moment(bool of_donor, unsigned promotions[])
         struct transfer transfer = begin_transfer(f, (unsigned)(world_random(f->world) % nodes));
 
         if (i % 3 == 2)
-            world_set_weather(
+            world_set_network(
                 f->world,
-                (struct world_weather){
+                (struct world_network){
                     .delay_us = 100, .jitter_us = 200, .loss = 0.03, .late = 0.1, .late_us = 20 * FLEET_MS});
         for (int64_t ms = 0; ms < moments_ms[i / SEEDS]; ms++)
             fleet_run(f, FLEET_MS);

@@ -1,4 +1,4 @@
-"""habit_herds.py - a part of the clients `herds`: readers and writers with the habits of real frameworks. Their keys have a
+"""framework_herds.py - a part of the clients `herds`: readers and writers that behave like real frameworks. Their keys have a
 rule. Rules (2) and (5) of herd_history.py apply."""
 import pages
 from herd_history import FILL, QUERY, old_versions, uncorrected
@@ -6,14 +6,14 @@ from history import DEL, GET, OK
 from job_history import is_upset
 from machine import sleep
 
-HABITS = ["late commits", "own locks", "idle readers"]
+BEHAVIOURS = ["late commits", "own locks", "idle readers"]
 READERS = 8
 LOAD = 0.3  # seconds that a query takes
 
 
-class HabitHerd:
-    def __init__(self, workload, number, habit):
-        self.workload, self.habit, self.key = workload, habit, "ruled:%s:%d" % (habit.replace(" ", "-"), number)
+class FrameworkHerd:
+    def __init__(self, workload, number, behaviour):
+        self.workload, self.behaviour, self.key = workload, behaviour, "ruled:%s:%d" % (behaviour.replace(" ", "-"), number)
         self.version, self.is_locked, self.operations = 1, False, []
 
     def miss(self, call):
@@ -41,22 +41,22 @@ class HabitHerd:
         sleep(delay)
         if not (miss := self.miss(call)):
             return
-        if self.habit == "own locks":
+        if self.behaviour == "own locks":
             self.load_with_lock(call)
-        elif self.habit != "idle readers" or call.dice.random() < 0.5:
+        elif self.behaviour != "idle readers" or call.rng.random() < 0.5:
             self.load(call, miss)
 
     def delete(self, call):
         self.operations.append(call(DEL, self.key, ["DEL", self.key])._replace(value=self.version))
 
     def play(self, writer, readers):
-        w, commits_late = self.workload, self.habit == "late commits"
+        w, commits_late = self.workload, self.behaviour == "late commits"
         if commits_late:
             self.delete(writer)
         for number, call in enumerate(readers[:READERS]):
             w.run(self.read, call, number * LOAD / READERS)
         threads = w.threads[-READERS:]
-        sleep(writer.dice.uniform(0, LOAD / 2 if commits_late else 4 * LOAD))
+        sleep(writer.rng.uniform(0, LOAD / 2 if commits_late else 4 * LOAD))
         self.version += 1
         if not commits_late:
             self.delete(writer)
@@ -66,6 +66,6 @@ class HabitHerd:
 
     def wrong(self, faults, disturbances):
         span = min(o.begin for o in self.operations), max(o.end for o in self.operations)
-        if self.habit != "late commits":
+        if self.behaviour != "late commits":
             return [] if is_upset(faults, *span) else old_versions(self.operations)
         return [] if is_upset(faults + disturbances, *span) else uncorrected(self.operations)
