@@ -14,11 +14,11 @@ enum transfer_role { TRANSFER_NONE, TRANSFER_RECIPIENT, TRANSFER_DONOR };
 
 /* One granule of a manifest. A `struct node_process` whose `boots` is 0 means "none". */
 struct manifest_entry {
-    struct data_epoch data_epoch; /* number 0: the holder has nothing of this granule */
-    struct node_process source;         /* incoming transfer: the donor, which still has some of the items */
-    struct node_process recipient;      /* outgoing transfer: the new holder, which still pulls the items */
-    uint32_t items_id;               /* only at the holder: identifies the items, like in struct cluster_state */
-    bool has_items;               /* the replica's items belong to this data epoch */
+    struct data_epoch data_epoch;  /* number 0: the holder has nothing of this granule */
+    struct node_process source;    /* incoming transfer: the donor, which still has some of the items */
+    struct node_process recipient; /* outgoing transfer: the new holder, which still pulls the items */
+    uint32_t items_id;             /* only at the holder: see struct cluster_state */
+    bool has_items;                /* the replica's items belong to this data epoch */
     uint8_t transfer; /* only at the holder: enum transfer_role, also before it knows the data epoch */
     /* Only at the standby: the holder has flushed a database during its pull, and the standby has not flushed
      * it as a donor of this granule. */

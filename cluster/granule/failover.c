@@ -48,7 +48,8 @@ static bool is_dead(const struct cluster *c, const struct node_process *process)
     return process->boots > 0 && cluster_life(c, process) == HOLDER_DEAD;
 }
 
-static void set_promotion(struct cluster *c, unsigned g, const struct node_process *dead, enum promotion promotion)
+static void set_promotion(struct cluster *c, unsigned g, const struct node_process *dead,
+                          enum promotion promotion)
 {
     struct failover *failover = &c->granules[g].failover;
 

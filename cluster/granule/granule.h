@@ -35,13 +35,13 @@ enum { WITHDRAWAL_LEASES = 3 };
 
 /* What failover.c and manifest.c know about one granule. */
 struct failover {
-    struct data_epoch announced; /* the last data epoch that all in-sync standbys have confirmed */
-    struct data_epoch transfer;  /* with which this node has got the granule */
-    struct claim claim;          /* only during a takeover */
-    struct data_epoch withdrawn; /* of the last claim that this node has given up */
-    int64_t withdraws_us;        /* until when it repeats that withdrawal */
-    struct claim offer;          /* from the donor that had transferred the granule to the dead node */
-    struct node_process stale_donor;   /* was absent during a flush, so its offer is refused */
+    struct data_epoch announced;     /* the last data epoch that all in-sync standbys have confirmed */
+    struct data_epoch transfer;      /* with which this node has got the granule */
+    struct claim claim;              /* only during a takeover */
+    struct data_epoch withdrawn;     /* of the last claim that this node has given up */
+    int64_t withdraws_us;            /* until when it repeats that withdrawal */
+    struct claim offer;              /* from the donor that had transferred the granule to the dead node */
+    struct node_process stale_donor; /* was absent during a flush, so its offer is refused */
     /* The data epochs of the last replica and of the last offer that the voters have refused. A node that was
      * wrongly declared dead may leave a better replica later. */
     struct data_epoch refused, refused_offer;
@@ -50,7 +50,7 @@ struct failover {
     uint32_t offered_fence_count;
     enum promotion promotion;
     struct node_process predecessor; /* the dead node whose replica `promotion` refers to */
-    uint32_t items_id;         /* of the serving lease to which the promotion belongs */
+    uint32_t items_id;               /* of the serving lease to which the promotion belongs */
     /* These are independent of the states, and can run at the same time. 0: not so. */
     int64_t replica_found_us; /* since when this node could claim the granule with a replica */
     int64_t holder_died_us;   /* since when the holder is dead */
@@ -69,14 +69,14 @@ struct granule {
     bool is_served;  /* the table and the next view know that the lease runs */
     struct granule_loss loss;
     struct serving_lease lease;
-    int64_t backoff_us;         /* after a split vote, this node does not ask until then */
-    struct data_epoch released; /* the voters have yet to learn of this release */
-    struct node_process source;       /* still has items that this node has to pull */
-    int64_t donor_died_us;      /* when PULL_AWAITS_OFFER began */
-    struct node_process recipient;    /* still has to pull items from this node */
-    int64_t recipient_died_us;  /* when GIVE_AWAITS_SUCCESSOR began */
-    struct node_process tell;         /* will get the entry of the granule after the next view is published */
-    struct node_process done;         /* will be told that this node has pulled all items */
+    int64_t backoff_us;            /* after a split vote, this node does not ask until then */
+    struct data_epoch released;    /* the voters have yet to learn of this release */
+    struct node_process source;    /* still has items that this node has to pull */
+    int64_t donor_died_us;         /* when PULL_AWAITS_OFFER began */
+    struct node_process recipient; /* still has to pull items from this node */
+    int64_t recipient_died_us;     /* when GIVE_AWAITS_SUCCESSOR began */
+    struct node_process tell;      /* will get the entry of the granule after the next view is published */
+    struct node_process done;      /* will be told that this node has pulled all items */
     struct yielded yielded;
     struct failover failover;
 };
@@ -93,7 +93,8 @@ void give_enter(struct granule *, enum give_state);
 /* A pull or a give may be ended in any state. */
 void pull_begin(struct cluster *, unsigned granule, const struct node_process *donor);
 void pull_end(struct granule *);
-void give_begin(struct cluster *, unsigned granule, enum give_state state, const struct node_process *recipient);
+void give_begin(struct cluster *, unsigned granule, enum give_state state,
+                const struct node_process *recipient);
 void give_end(struct cluster *, unsigned granule);
 
 #endif

@@ -24,15 +24,15 @@ struct membership;
 /* All times are in microseconds. Use membership_lan() for the defaults. */
 struct membership_options {
     int64_t probe_period_us;
-    int64_t answer_min_us; /* the least time to wait for a direct answer */
+    int64_t answer_min_us; /* the minimum time to wait for a direct answer */
     /* Number of nodes that are asked for help if there is no direct answer; at most 8. */
     unsigned helpers;
-    unsigned suspicion_mult; /* a suspect has at least mult * max(1, log10 n) * period to object */
-    unsigned suspicion_max_mult; /* the longest time to object, as a multiple of the least time */
+    unsigned suspicion_mult;     /* a suspect has at least mult * max(1, log10 n) * period to object */
+    unsigned suspicion_max_mult; /* the longest time to object, as a multiple of the minimum time */
     /* If this number of further nodes suspect the same node, it has the shortest time to object. Below
      * ACCUSERS_MAX. */
     unsigned confirmations;
-    int64_t hard_min_us; /* the least time to object if two nodes found that the port is closed */
+    int64_t hard_min_us; /* the minimum time to object if two nodes found that the port is closed */
     unsigned health_max;
     int64_t gossip_period_us; /* between rounds of gossip, while there is news */
     unsigned gossip_fanout;

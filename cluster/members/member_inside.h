@@ -89,10 +89,10 @@ struct membership {
     size_t seed_count;
     size_t likely; /* so many seeds, from the first one on, have current addresses */
     size_t likely_turn, other_turn;
-    size_t likely_first;          /* so many likely seeds come before all others */
-    bool likely_last;             /* the last seed was a likely one */
-    bool has_contacted_seeds;     /* see contact_other_seeds() */
-    size_t refusals;              /* number of seeds in a row that did not answer while this node was alone */
+    size_t likely_first;         /* so many likely seeds come before all others */
+    bool likely_last;            /* the last seed was a likely one */
+    bool has_contacted_seeds;    /* see contact_other_seeds() */
+    size_t refusals;             /* number of seeds in a row that did not answer while this node was alone */
     struct address met[MET_MAX]; /* the nodes from membership_meet() whose clusters this node has to join */
     unsigned met_count;
 

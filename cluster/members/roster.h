@@ -18,9 +18,9 @@ struct roster_member {
     struct record record;
     struct vitals vitals;
     struct voter_advert advert;
-    int64_t changed_us;       /* when this node last saw a change of the state */
+    int64_t changed_us;          /* when this node last saw a change of the state */
     int64_t unreliable_until_us; /* after it was suspect or dead; see may_have_been_cut_off() in records.c */
-    int64_t vouched_us;       /* when this node last had a sign of life other than the answer to a probe */
+    int64_t vouched_us;          /* when this node last had a sign of life other than the answer to a probe */
     struct pings pings;
     uint64_t closed_incarnation; /* the last one whose port this node has found closed; 0: none */
     uint32_t live_at;            /* not used */

@@ -85,8 +85,10 @@ static bool item_fits(enum grant_message_type type, const struct grant_item *ite
                 item->flags == (GRANT_FLAG_GRANTED | GRANT_FLAG_VOUCHES) ||
                 item->flags == (GRANT_FLAG_GRANTED | GRANT_FLAG_VOUCHES | GRANT_FLAG_REVOUCHES)) &&
                marked == (item->flags != 0);
-    case GRANT_TAKE_OVER: return data_epoch_fits(epoch) && item->flags == 0 && marked && item->mark <= INT64_MAX;
-    case GRANT_OFFER: return data_epoch_fits(epoch) && item->flags <= GRANT_UNUSED && item->mark <= UINT32_MAX;
+    case GRANT_TAKE_OVER:
+        return data_epoch_fits(epoch) && item->flags == 0 && marked && item->mark <= INT64_MAX;
+    case GRANT_OFFER:
+        return data_epoch_fits(epoch) && item->flags <= GRANT_UNUSED && item->mark <= UINT32_MAX;
     case GRANT_WITHDRAW: return data_epoch_fits(epoch) && item->flags == 0 && !marked;
     case GRANT_FETCH: return none && item->flags == 0 && !marked;
     case GRANT_GIVEN: return (none || data_epoch_fits(epoch)) && item->flags == 0 && !marked;

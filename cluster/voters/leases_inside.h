@@ -96,11 +96,11 @@ struct leases {
     bool will_save;                  /* this node has left, and its items will be saved; see leases_save.c */
     int64_t started_us;
     int64_t rest_since_us, rest_asked_us; /* for adverts_all_rest() */
-    int64_t whole_us;          /* for leases_wait_for_items(): since when all granules have been served */
-    struct cluster_kept *kept; /* what this voter has read from the save-file, until it starts */
-    bool has_standbys;         /* the option standby is on */
-    bool keeps_keys;           /* see cluster_set_keeps_keys() */
-    struct node_process succeeded;   /* the last dead node of which this one has taken over a granule */
+    int64_t whole_us;              /* for leases_wait_for_items(): since when all granules have been served */
+    struct cluster_kept *kept;     /* what this voter has read from the save-file, until it starts */
+    bool has_standbys;             /* the option standby is on */
+    bool keeps_keys;               /* see cluster_set_keeps_keys() */
+    struct node_process succeeded; /* the last dead node of which this one has taken over a granule */
     int64_t succeeded_us;
     unsigned awaited;          /* see cluster_awaited_granules() */
     struct grant_item *offers; /* room for those of one round */

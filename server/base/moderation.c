@@ -2,7 +2,7 @@
 
 enum {
     EVENTS_MIN = 25 * MODERATION_PERIOD_MS, /* rule 1 */
-    LOSS_PART = 8,                            /* rule 3: a smaller difference may be chance */
+    LOSS_PART = 8,                          /* rule 3: a smaller difference may be chance */
     /* Each point of trust doubles the periods with pauses. Each point below 0 doubles those without. */
     TRUST_MAX = 4,
     TRUST_MIN = -7,

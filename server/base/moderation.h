@@ -32,10 +32,10 @@ struct moderation_source {
 struct moderation {
     uint32_t period; /* number of the present period */
     int64_t began_ms;
-    uint32_t events, busiest;   /* in this period: of all sources, and of the busiest one */
-    uint32_t paused_events;  /* in the period before, if it had pauses. Otherwise 0 */
-    int trust;               /* rises if pauses have cost no events, and falls if they have */
-    unsigned pausing, rests; /* number of periods that follow with pauses, or without them */
+    uint32_t events, busiest; /* in this period: of all sources, and of the busiest one */
+    uint32_t paused_events;   /* in the period before, if it had pauses. Otherwise 0 */
+    int trust;                /* rises if pauses have cost no events, and falls if they have */
+    unsigned pausing, rests;  /* number of periods that follow with pauses, or without them */
 };
 
 static inline void moderation_count(struct moderation *m, struct moderation_source *source)

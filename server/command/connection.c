@@ -418,7 +418,7 @@ static void client_list(struct exec *x, struct request *rq)
 /* ---- CLIENT KILL ---- */
 
 struct kill_filter {
-    uint64_t id;         /* 0: any id */
+    uint64_t id;       /* 0: any id */
     int64_t min_age_s; /* 0: any age */
     const struct slice *address, *local_address, *type, *user;
     bool skip_me;

@@ -36,7 +36,8 @@ static bool copy_bytes(struct taken_value *taken, struct slice value)
     return true;
 }
 
-static enum load_status take_value(struct exec *x, const struct key *from, bool moves, struct taken_value *taken)
+static enum load_status take_value(struct exec *x, const struct key *from, bool moves,
+                                   struct taken_value *taken)
 {
     enum load_status status = NOT_THERE;
     struct store_edit edit;

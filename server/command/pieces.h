@@ -13,7 +13,7 @@
 #include "server/core/exec.h"
 
 struct piece {
-    bool is_all; /* no limit: the piece contains all remaining keys */
+    bool is_all;      /* no limit: the piece contains all remaining keys */
     size_t max_bytes; /* the piece ends when this many bytes wait to be sent */
     int64_t until_ns;
 };

@@ -238,11 +238,11 @@ struct session {
     uint64_t journal_awaited; /* the group for whose sync WAITAOF waits */
     /* Its writes at other nodes since its last WAIT; remote/ask/protection_news.h */
     struct unconfirmed_writes {
-        uint64_t nodes;    /* a bit for each of these nodes; several nodes may share one */
-        instant since;     /* when the first of these writes was sent */
-        instant own_since; /* when the client first used a kept key of this node; ms 0: it has not */
-        uint64_t question; /* while WAIT waits: the number of the last question before it began */
-        uint64_t in_doubt_at;  /* journal_seen + 1 when the last WAIT found writes in doubt; otherwise 0 */
+        uint64_t nodes;       /* a bit for each of these nodes; several nodes may share one */
+        instant since;        /* when the first of these writes was sent */
+        instant own_since;    /* when the client first used a kept key of this node; ms 0: it has not */
+        uint64_t question;    /* while WAIT waits: the number of the last question before it began */
+        uint64_t in_doubt_at; /* journal_seen + 1 when the last WAIT found writes in doubt; otherwise 0 */
     } unconfirmed;
     struct queue *queue; /* requests that other nodes execute; remote/ask/queue.h */
     size_t asks_bytes;   /* the memory of all its questions to other nodes, with their replies */

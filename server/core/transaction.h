@@ -41,7 +41,7 @@ struct transaction {
     struct queued *first, *last;
     uint32_t len;
     size_t bytes, blobs; /* used memory, and the part of it that is in blobs */
-    bool is_aborted;         /* a request could not be queued, so EXEC will fail */
+    bool is_aborted;     /* a request could not be queued, so EXEC will fail */
     int db;              /* of the next request that is queued */
     struct watch_list watched;
     struct expected *expected;

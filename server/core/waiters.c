@@ -142,8 +142,8 @@ static void drop(struct waiters *t, struct waiter **at, struct waiter *w)
 
 /* ---- joining and leaving ---- */
 
-enum waiters_answer waiters_join(struct waiters *t, struct waiter *w, uint64_t hash, uint8_t db,
-                                 uint64_t max, uint32_t max_per_key)
+enum waiters_answer waiters_join(struct waiters *t, struct waiter *w, uint64_t hash, uint8_t db, uint64_t max,
+                                 uint32_t max_per_key)
 {
     enum waiters_answer answer = WAITERS_FULL;
     struct stripe *s = stripe_of(t, hash);

@@ -8,7 +8,7 @@ enum {
     INDEX_BITS = 14,
     HIGHEST = 64 - INDEX_BITS + 1, /* the highest value of a register */
     RUN_SHORT = 64,                /* the most zeros that one byte can stand for */
-    VALUE_MAX = 32,               /* the highest register in a sparse value */
+    VALUE_MAX = 32,                /* the highest register in a sparse value */
     VALUE_RUN = 4,
     OUT_OF_DATE = 0x80,
 };

@@ -23,7 +23,7 @@
 #include "server/groups/groups.h"
 
 enum {
-    FOLLOWED_MAX = 16,     /* limits with different names */
+    FOLLOWED_MAX = 16,      /* limits with different names */
     FOLLOWED_NAME_MAX = 40, /* bytes of a name, of `by` and of `system` */
     FOLLOWED_ERROR_MAX = 200,
 };

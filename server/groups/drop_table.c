@@ -239,7 +239,8 @@ static struct drop_note *add(struct drop_table *t, struct drop_key key, uint8_t 
     return &t->notes[at];
 }
 
-struct drop_note *drop_table_touch(struct drop_table *t, struct drop_key key, uint8_t last_byte, bool is_hidden)
+struct drop_note *drop_table_touch(struct drop_table *t, struct drop_key key, uint8_t last_byte,
+                                   bool is_hidden)
 {
     struct drop_note *n = drop_table_find(t, key.name);
 

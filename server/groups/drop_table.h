@@ -48,7 +48,7 @@ struct drop_table {
     struct drop_note *notes; /* from 1 to `len` */
     _Atomic uint32_t *buckets;
     _Atomic uint32_t len, buckets_len, lengths_len;
-    _Atomic uint32_t tags;                             /* number of notes that are no prefixes */
+    _Atomic uint32_t tags;                            /* number of notes that are no prefixes */
     struct drop_length lengths[GROUPS_LENGTHS_NOTED]; /* shortest first */
     /* Hidden databases have a list of their own, because their notes need not be kept for some time. */
     struct drop_list {
@@ -67,7 +67,8 @@ bool drop_table_reserve(struct drop_table *table, uint32_t more);
 bool drop_table_has_length(const struct drop_table *table, uint32_t len);
 /* Returns the note of a group, which is the newest one from now on. A new note has the number 0. There must
  * be room for it and for its length. */
-struct drop_note *drop_table_touch(struct drop_table *table, struct drop_key key, uint8_t last_byte, bool is_hidden);
+struct drop_note *drop_table_touch(struct drop_table *table, struct drop_key key, uint8_t last_byte,
+                                   bool is_hidden);
 /* Returns NULL if the list is empty. */
 struct drop_note *drop_table_oldest(const struct drop_table *table, bool is_hidden);
 /* Returns the next note of the same list, or NULL. */

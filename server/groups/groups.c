@@ -19,7 +19,7 @@
 
 enum {
     FORGOTTEN_AT_ONCE = 256, /* readers may have to wait meanwhile */
-    SKIPPED_MAX = 1024,     /* see is_kept_long() */
+    SKIPPED_MAX = 1024,      /* see is_kept_long() */
 };
 
 struct groups {
@@ -31,7 +31,7 @@ struct groups {
     pthread_mutex_t lock;
     _Atomic uint64_t last_number; /* written under the lock */
     _Atomic bool wants_room;      /* written under the lock */
-    _Atomic uint32_t limit;        /* see groups_limit(). Written under the lock */
+    _Atomic uint32_t limit;       /* see groups_limit(). Written under the lock */
     struct begun begun;
     /* The note at which the search of groups_forget() continues. If its group was dropped again, the number
      * differs, and the cursor is ignored. */
@@ -78,7 +78,9 @@ void groups_set_memory(struct groups *g, uint64_t bytes)
     uint64_t limit = bytes / GROUPS_MEMORY_PER_NOTE;
     LOCKED(&g->lock);
 
-    g->limit = limit < GROUPS_PER_DROP_MAX ? GROUPS_PER_DROP_MAX : limit < GROUPS_NOTED_MAX ? (uint32_t)limit : GROUPS_NOTED_MAX;
+    g->limit = limit < GROUPS_PER_DROP_MAX ? GROUPS_PER_DROP_MAX
+               : limit < GROUPS_NOTED_MAX  ? (uint32_t)limit
+                                           : GROUPS_NOTED_MAX;
 }
 
 uint32_t groups_limit(const struct groups *g)

@@ -14,8 +14,8 @@
 
 enum {
     KEPT_PART = 32,         /* the kept keys may use this part of maxmemory */
-    KEPT_MAX = 64 << 20,   /* and at most so many bytes */
-    COPY_MIN = 16 << 20,  /* the copy has room for expired keys and for its own tables */
+    KEPT_MAX = 64 << 20,    /* and at most so many bytes */
+    COPY_MIN = 16 << 20,    /* the copy has room for expired keys and for its own tables */
     LOOK_MS = 100,          /* the least time between two comparisons */
     PAUSE_TIMES = 20,       /* and the pause is so many times as long as the comparison */
     EXPIRES_SOON_MS = 5000, /* other workers may remove such keys during the comparison */

@@ -1,4 +1,4 @@
-/* file_clocks.h - converts the times in a journal's file to the clock of this process (aof/aof_writer_info.h). */
+/* file_clocks.h - converts the times in a journal's file to this process's clock (aof/aof_writer_info.h). */
 #ifndef CORRAL_FILE_CLOCKS_H
 #define CORRAL_FILE_CLOCKS_H
 

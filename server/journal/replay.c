@@ -19,8 +19,8 @@
 
 enum {
     BEHIND_MS = 60 * 1000,
-    BEHIND_IF_FULL_MS = 1000, /* keys that the writer had removed long ago must not fill the memory */
-    MAINTENANCE_BYTES = 256 * 1024,  /* the store's maintenance runs after so many bytes of frames */
+    BEHIND_IF_FULL_MS = 1000,       /* keys that the writer had removed long ago must not fill the memory */
+    MAINTENANCE_BYTES = 256 * 1024, /* the store's maintenance runs after so many bytes of frames */
     MAINTENANCE_US = 5000,
 };
 

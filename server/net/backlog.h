@@ -28,7 +28,7 @@ enum {
 
 /* If all fields are 0, the client takes its replies. */
 struct backlog {
-    size_t allowed;      /* allowed unread bytes; 0: the minimum */
+    size_t allowed;   /* allowed unread bytes; 0: the minimum */
     size_t untaken;   /* bytes that the client's machine had not acknowledged at the last check */
     int64_t still_ms; /* since when `untaken` has not decreased, in ticks; 0: not checked yet */
 };

@@ -100,8 +100,8 @@ void overload_measure(struct server *server, const struct store_stats *stats)
     struct overload *o = &server->overload;
     int64_t received = atomic_load_explicit(&o->blobs, memory_order_relaxed);
     int64_t detached = (int64_t)blob_bytes_total() -
-                     (int64_t)(stats->blob_bytes + stats->plain_copies_bytes + blob_bytes_moving()) -
-                     received;
+                       (int64_t)(stats->blob_bytes + stats->plain_copies_bytes + blob_bytes_moving()) -
+                       received;
 
     atomic_store_explicit(&o->detached, detached > 0 ? (uint64_t)detached : 0, memory_order_relaxed);
     if (overload_is_on(server))

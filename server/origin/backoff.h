@@ -1,5 +1,5 @@
 /* backoff.h - how long to wait before the next try after a failure.
- * The maximum grows exponentially: base * 2^attempt, but at most `most`. The delay is a random time between 0
+ * The maximum grows exponentially: base * 2^attempt, but up to `max_ms`. The delay is a random time between 0
  * and this maximum ("full jitter"). Otherwise requests that have failed together would be tried again at the
  * same time. */
 #ifndef CORRAL_ORIGIN_BACKOFF_H

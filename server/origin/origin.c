@@ -124,7 +124,7 @@ int64_t origin_max_wait_ms(const struct origin *o)
 
     return (int64_t)o->rule.timeout_ms * (retries + 1) +
            backoff_max_ms(retries, option_live(o->options, origin_retry_base_ms),
-                           option_live(o->options, origin_retry_max_ms));
+                          option_live(o->options, origin_retry_max_ms));
 }
 
 /* ---- the breakers ---- */

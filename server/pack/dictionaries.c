@@ -8,7 +8,8 @@
 uint32_t prefix_hash(struct slice key, unsigned depth)
 {
     enum { PREFIX_LEN_MAX = 64 }; /* a longer prefix is cut, so that a long key takes no more time */
-    const uint8_t *end = key.data, *last = key.data + (key.len < PREFIX_LEN_MAX ? key.len : PREFIX_LEN_MAX), *colon;
+    const uint8_t *end = key.data, *last = key.data + (key.len < PREFIX_LEN_MAX ? key.len : PREFIX_LEN_MAX),
+                  *colon;
 
     while (depth-- > 0 && end < last && (colon = memchr(end, ':', (size_t)(last - end))) != NULL)
         end = colon + 1;

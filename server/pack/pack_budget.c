@@ -44,7 +44,7 @@ void pack_budget_review(struct pack_budget *budget, int64_t now, int64_t delay, 
     budget->saturated =
         within(budget->saturated + (is_saturated ? counts : -counts), 0, (int64_t)SATURATED_MAX_MS * MS);
     budget->thaws = is_saturated && budget->saturated >= (int64_t)THAWS_AFTER_MS * MS &&
-               unpacking - budget->unpacking > length / 100 * UNPACKING_PERCENT;
+                    unpacking - budget->unpacking > length / 100 * UNPACKING_PERCENT;
     budget->reviewed = now;
     budget->waited = 0;
     budget->unpacking = unpacking;

@@ -100,7 +100,8 @@ static int class_of(const struct command *command)
     return EVENTS_STRING; /* also for memcached commands */
 }
 
-static void tell_command_event(struct server *server, const struct command *command, uint8_t db, struct slice key)
+static void tell_command_event(struct server *server, const struct command *command, uint8_t db,
+                               struct slice key)
 {
     tell(server, db, key, class_of(command), command->event != NULL ? command->event : command->name);
 }

@@ -10,7 +10,7 @@
 #include "server/nodes/remote/gather/several_nodes.h"
 
 enum {
-    RESENT_MAX = 64,      /* at one turn, because a node may leave most of them out again */
+    RESENT_MAX = 64,       /* at one turn, because a node may leave most of them out again */
     UNUSED_BYTES = 1 << 20 /* with more replies in the queue, only the nodes of its first request are asked */
 };
 

@@ -74,7 +74,7 @@ struct election {
     uint64_t quorum_generation; /* of `own` at that time */
     bool is_current;            /* see rule 3 */
     bool has_lost_master;       /* this node has seen the chosen process go */
-    instant unfit_since;       /* since when the master is unknown or not fit; ms 0: it is not */
+    instant unfit_since;        /* since when the master is unknown or not fit; ms 0: it is not */
 };
 
 /* What a node knows about itself at one moment. */

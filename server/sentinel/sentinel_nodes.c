@@ -15,9 +15,9 @@
 
 enum {
     MAX_WAIT_MS = 2000,
-    AGAIN_MS = 200,    /* after a call has failed */
-    SETTLING_LEASES = 3,  /* see may_believe() */
-    MASTER_COMMON = 1, /* of the option sentinel-master */
+    AGAIN_MS = 200,      /* after a call has failed */
+    SETTLING_LEASES = 3, /* see may_believe() */
+    MASTER_COMMON = 1,   /* of the option sentinel-master */
 };
 
 /* The clock matters after a freeze, before the control thread has noticed it. */
@@ -286,8 +286,8 @@ static bool all_slots_are_served(const struct routes *r)
 static bool may_believe(struct worker *w, struct sentinel *s, const struct routes *r, bool has_quorum)
 {
     const struct election *e = &s->election;
-    bool is_steady =
-        e->has_quorum && (!e->has_lost_quorum || since(w->steady, e->quorum_since).ms >= settling_ms(w->server));
+    bool is_steady = e->has_quorum &&
+                     (!e->has_lost_quorum || since(w->steady, e->quorum_since).ms >= settling_ms(w->server));
 
     if (!misses_a_node(s, r->view))
         return true;

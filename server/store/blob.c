@@ -38,7 +38,7 @@ static uint64_t tally_sum(enum tally tally)
 }
 
 enum {
-    FADING_MIN = 8 << 20, /* the kernel needs about a millisecond to take back so much */
+    FADING_MIN = 8 << 20,  /* the kernel needs about a millisecond to take back so much */
     FADING_MAX = 65 << 20, /* the process may exceed its limit by so much for a moment */
     FADING_STEP = 1 << 20,
     SPENT_UNIT = 256 * 1024,
@@ -169,7 +169,8 @@ struct blob *blob_new_with_room(size_t capacity)
         return blob_new(capacity);
     if ((empty = blob_new(0)) == NULL)
         return NULL;
-    if ((grown = blob_grow(empty, capacity, capacity < CAPACITY_MAX / TIMES ? TIMES * capacity : CAPACITY_MAX)) == NULL)
+    if ((grown = blob_grow(empty, capacity,
+                           capacity < CAPACITY_MAX / TIMES ? TIMES * capacity : CAPACITY_MAX)) == NULL)
         blob_unpin(&empty);
     return grown;
 }

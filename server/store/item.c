@@ -32,8 +32,7 @@ void item_plan(struct item_plan *plan, int64_t base)
     plan->size = item_round(overhead + (uint32_t)(plan->key.len + plan->head.len + plan->tail.len));
 }
 
-void item_plan_tags(struct item_plan *plan, const uint64_t *tags, unsigned len,
-                    uint64_t room[STORE_TAGS_MAX])
+void item_plan_tags(struct item_plan *plan, const uint64_t *tags, unsigned len, uint64_t room[STORE_TAGS_MAX])
 {
     const uint32_t one = ITEM_META_TAGS & -ITEM_META_TAGS;
     uint32_t meta = 0;

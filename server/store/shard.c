@@ -416,8 +416,8 @@ static bool reserve_nodes(struct shard *s)
     return usable == 2 * half || pages_open(s->host.nodes, half, usable);
 }
 
-/* Frees the old policy. But if the new policy will receive the items in the old policy's order, `change` keeps
- * the old policy until then. */
+/* Frees the old policy. But if the new policy will receive the items in the old policy's order, `change`
+ * keeps the old policy until then. */
 static void retire(struct shard *s, struct policy_change *change, bool keeps_order)
 {
     policy_change_abandon(&s->policy_change);

@@ -38,7 +38,7 @@ enum {
     STORE_KEY_MAX = 32767,
     STORE_SHARDS_MAX = 1024,
     STORE_DATABASES_MAX = 256,
-    STORE_TAGS_MAX = 64,               /* tags of one item */
+    STORE_TAGS_MAX = 64,                /* tags of one item */
     STORE_WRITES_TOGETHER = 128 * 1024, /* see store_edit_write() */
     /* bytes of a collection that is stored in the log. A longer collection is a blob */
     STORE_COLLECTION_PACKED_MAX = 2048,

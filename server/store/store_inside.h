@@ -66,7 +66,7 @@ struct store {
     struct segment_pool *pools;
     uint32_t pools_len;
     uint64_t memory_addressable; /* the highest memory_max that the pools can address */
-    uint32_t shard_shift; /* the top bits of a hash select the shard */
+    uint32_t shard_shift;        /* the top bits of a hash select the shard */
     uint64_t seed;
     unsigned workers;
     _Atomic bool has_marks; /* false: all of `marks` are 0 */
@@ -149,10 +149,10 @@ struct store_local {
     bool keep_was_full; /* see store_keep_was_full() */
     /* misses of this worker that no new key has followed yet, see evict_type.unasked */
     uint32_t open_misses;
-    int32_t misses_to_probe;        /* so many misses pass before the next probe; see removal_log.h */
-    struct touch_ring *rings;       /* one for each shard */
-    const struct shard *crowded;    /* where this worker last had to wait for the lock */
-    uint64_t crowded_at;            /* and when, in ticks */
+    int32_t misses_to_probe;       /* so many misses pass before the next probe; see removal_log.h */
+    struct touch_ring *rings;      /* one for each shard */
+    const struct shard *crowded;   /* where this worker last had to wait for the lock */
+    uint64_t crowded_at;           /* and when, in ticks */
     uint64_t tags[STORE_TAGS_MAX]; /* tags of the item that is being written */
     struct sample_ring samples;
     struct packer *packer;   /* exists if a value may be packed */

@@ -241,7 +241,8 @@ static unsigned choose_keys(FILE *server, char names[KEYS][MEMCACHED_KEY_MAX + 1
     unsigned seen = 0;
 
     ask_for(server, "lru_crawler metadump ", "all");
-    while (fgets(line, sizeof line, server) != NULL && strncmp(line, "END", 3) != 0 && seen < LISTED_KEYS_MAX) {
+    while (fgets(line, sizeof line, server) != NULL && strncmp(line, "END", 3) != 0 &&
+           seen < LISTED_KEYS_MAX) {
         if (sscanf(line, "key=%750s", name) != 1)
             return 0; /* an error */
         unsigned place = seen < KEYS ? seen : (unsigned)random() % (seen + 1);

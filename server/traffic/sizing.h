@@ -28,7 +28,7 @@ struct sizing_line sizing_line_of(const struct sizing_node *);
 /* Returns the line for sizes above the present maxmemory. */
 struct sizing_line sizing_line_above(struct sizing_line, double maxmemory);
 
-/* The log has a least size (shard_room_min()), even if the node then exceeds its maxmemory. */
+/* The log has a minimum size (shard_room_min()), even if the node then exceeds its maxmemory. */
 enum { SIZING_ROOM_MIN = 1 << 20 };
 /* Raises the room to this size, unless maxmemory is too small for any prediction. */
 double sizing_room_at_least(double room, double maxmemory);

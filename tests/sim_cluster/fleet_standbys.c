@@ -92,7 +92,8 @@ static struct fleet_replica *find_replica(const struct fleet_node *n, const stru
     return replica != NULL && !replica->is_deleted ? replica : NULL;
 }
 
-static bool on_manifest_entry(void *owner, const struct node_process *dead, unsigned g, struct manifest_entry *out)
+static bool on_manifest_entry(void *owner, const struct node_process *dead, unsigned g,
+                              struct manifest_entry *out)
 {
     struct fleet_replica *replica = find_replica(owner, dead);
 

@@ -302,8 +302,10 @@ static void hear(struct game *g, const struct letter *l, unsigned voter)
             return;
         began = serving_lease_renewed(&n->terms, lease, voter, asked, now);
     } else if (g->mistake == LAPSE_UNSEEN && lease_runs(lease) && said.granted &&
-               data_epoch_compare(&lease->data_epoch, &said.data_epoch) == 0 && now < asked + n->terms.span_us) {
-        lease->answers[voter] = (struct lease_answer){asked, said.mark, SAID_YES, said.vouches, said.revouches};
+               data_epoch_compare(&lease->data_epoch, &said.data_epoch) == 0 &&
+               now < asked + n->terms.span_us) {
+        lease->answers[voter] =
+            (struct lease_answer){asked, said.mark, SAID_YES, said.vouches, said.revouches};
         return;
     } else {
         began = serving_lease_answered(&n->terms, lease, voter, asked, &said, now);
@@ -318,8 +320,8 @@ static void hear(struct game *g, const struct letter *l, unsigned voter)
         g->taken_over += n->value != 0;
     }
     if (began)
-        SAY("node %u serves %d.%u, which has %u", l->node, (int)lease->data_epoch.number, lease->data_epoch.transfers,
-            n->value);
+        SAY("node %u serves %d.%u, which has %u", l->node, (int)lease->data_epoch.number,
+            lease->data_epoch.transfers, n->value);
 }
 
 static void take_transfer(struct game *g, const struct letter *l)
@@ -605,7 +607,8 @@ void game_asks(struct game *g, unsigned node, unsigned voter)
         l.kind = LETTER_RENEWAL;
         l.marks = voter_add_mark(0, serving_lease_mark(&n->terms, lease, voter));
     } else if (g->mistake == LAPSE_UNSEEN) {
-        l.question = (struct grant_request){0, lease->data_epoch, lease_runs(lease), lease->answers[voter].mark, {0}};
+        l.question =
+            (struct grant_request){0, lease->data_epoch, lease_runs(lease), lease->answers[voter].mark, {0}};
     } else {
         l.question = serving_lease_question(&n->terms, lease, 0, voter, l.asked_us);
         l.question.serving |= g->mistake == BRIDGE_SERVES && lease_runs(lease);

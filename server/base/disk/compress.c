@@ -11,7 +11,7 @@
 
 enum {
     LEVEL = 1,
-    WINDOW_LOG = 18,      /* a block refers to the last 256 KB */
+    WINDOW_LOG = 18,     /* a block refers to the last 256 KB */
     WINDOW_LOG_MAX = 23, /* for reading, so that later versions may use more */
     PIECE_BYTES = 128 * 1024,
     PLAIN_KEPT_BYTES = 2 << 20, /* a larger buffer is freed before the next block */

@@ -282,10 +282,7 @@ bool frame_writer_mark(struct frame_writer *w, bool exactly)
 {
     uint64_t step = w->marked / MARK_STEP_PART;
 
-    step = exactly                  ? 1
-           : step < MARK_STEP_MIN ? MARK_STEP_MIN
-           : step > MARK_STEP_MAX  ? MARK_STEP_MAX
-                                    : step;
+    step = exactly ? 1 : step < MARK_STEP_MIN ? MARK_STEP_MIN : step > MARK_STEP_MAX ? MARK_STEP_MAX : step;
     return w->marked == 0 || w->synced < w->marked + step || write_mark(w, w->synced);
 }
 

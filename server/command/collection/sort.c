@@ -25,12 +25,12 @@ struct sort {
     struct exec *x;
     const struct request *rq;
     bool by_nothing, alpha, down;
-    bool lacks_keys;     /* keys of the patterns are still at another node */
-    uint32_t by;         /* the argument with the pattern of BY; 0: sort by the elements themselves */
-    uint32_t gets;       /* number of GETs; their patterns are searched again when they are needed */
-    uint32_t store;      /* the argument with the key of STORE; 0: the result is sent to the client */
+    bool lacks_keys;    /* keys of the patterns are still at another node */
+    uint32_t by;        /* the argument with the pattern of BY; 0: sort by the elements themselves */
+    uint32_t gets;      /* number of GETs; their patterns are searched again when they are needed */
+    uint32_t store;     /* the argument with the key of STORE; 0: the result is sent to the client */
     int64_t first, max; /* the arguments of LIMIT; `max` is below 0 if there is no limit */
-    struct out bytes;    /* the bytes of the elements, and of the values by which they are sorted */
+    struct out bytes;   /* the bytes of the elements, and of the values by which they are sorted */
     struct sorted_item *items;
     uint32_t count;
 };

@@ -10,7 +10,7 @@ enum {
     VERSION_WRITTEN = 9,       /* redis 5 and later can read it */
     VERSION_7 = 10,            /* redis 7.0 */
     VERSION_WITH_MOMENTS = 12, /* redis 7.4 */
-    VERSION_MAX = 31,         /* later versions have only added types, which are refused anyway */
+    VERSION_MAX = 31,          /* later versions have only added types, which are refused anyway */
     VALKEY_VERSION = 80,       /* Valkey 9.0; 9.2 has 81 */
     VALKEY_VERSION_MAX = 99,
     TYPES_ALIKE = 22, /* from this number on, redis and Valkey use the same number for different types */

@@ -31,7 +31,8 @@ static struct quotient_plan default_plan(const struct exec *x)
     uint64_t capacity = (uint64_t)option_live(x->options, bf_initial_size);
 
     return (struct quotient_plan){.capacity = capacity,
-                                  .max = capacity * GROWTH > DEFAULT_LIMIT ? capacity * GROWTH : DEFAULT_LIMIT,
+                                  .max =
+                                      capacity * GROWTH > DEFAULT_LIMIT ? capacity * GROWTH : DEFAULT_LIMIT,
                                   .error = filter_default_error(x)};
 }
 

@@ -397,8 +397,8 @@ static span time_to_claim(struct exec *x, const struct request *rq, const void *
     enum { LOOK_MIN_MS = 10, LOOK_MAX_MS = 1000 };
     const struct wish *w = arg;
     uint64_t least = w->idle_ms == 0 || w->idle_ms > LOOK_MAX_MS ? LOOK_MAX_MS
-                     : w->idle_ms < LOOK_MIN_MS                 ? LOOK_MIN_MS
-                                                                  : w->idle_ms;
+                     : w->idle_ms < LOOK_MIN_MS                  ? LOOK_MIN_MS
+                                                                 : w->idle_ms;
 
     for (uint32_t i = 0; i < w->streams; i++) {
         struct key key = exec_key(x, rq, w->first + i);

@@ -13,7 +13,7 @@
 struct slow_requests {
     _Atomic uint64_t slow_ns;    /* slower requests are added to the slowlog; UINT64_MAX: none */
     _Atomic uint64_t latency_ns; /* slower requests are events of LATENCY; UINT64_MAX: none */
-    _Atomic uint64_t min_ns;   /* the smaller one of these two */
+    _Atomic uint64_t min_ns;     /* the smaller one of these two */
     _Atomic bool tracking;       /* the option latency-tracking: keep histograms */
     struct slowlog *slowlog;
     struct latency *latency;

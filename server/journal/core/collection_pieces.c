@@ -9,7 +9,7 @@
 #include "server/journal/core/steps.h"
 
 enum {
-    MEMBERS_MIN = 4,     /* with fewer, a piece would copy most of the collection */
+    MEMBERS_MIN = 4,      /* with fewer, a piece would copy most of the collection */
     CONSUMERS_MAX = 1000, /* and groups. A replay searches them for each step */
 };
 

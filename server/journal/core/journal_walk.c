@@ -16,7 +16,7 @@ enum {
     LARGE_BYTES = 1 << 20, /* a shorter collection is recorded as a whole, which is replayed faster */
     PIECE_BYTES = 32 * 1024,
     LIST_PIECES_MAX = 2048, /* each piece of a list begins with a search */
-    CHECKED_PIECES = 8,      /* see is_checked() */
+    CHECKED_PIECES = 8,     /* see is_checked() */
 };
 
 /* ---- on and off ---- */

@@ -99,7 +99,8 @@ static void advise_on_voters(const struct cluster_voters *voters, char *text, si
     if (voters->answering == voters->voters || (is_served(voters) && absent == NULL))
         return;
     written = snprintf(text, len, "%u of %u voters answer%s%s: ", voters->answering, voters->voters,
-                       voters->answering == 1 ? "s" : "", is_served(voters) ? "" : ", and this node serves nothing");
+                       voters->answering == 1 ? "s" : "",
+                       is_served(voters) ? "" : ", and this node serves nothing");
     if (absent == NULL) {
         snprintf(text + written, len - (size_t)written, "wait for the nodes that have just been started");
         return;

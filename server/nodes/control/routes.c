@@ -15,8 +15,8 @@
 #include "server/core/state.h"
 
 enum {
-    SPINS = 2000,           /* about as long as a batch of small requests takes */
-    LOOK_NS = 50 * 1000,    /* after that, the first pause between two checks */
+    SPINS = 2000,          /* about as long as a batch of small requests takes */
+    LOOK_NS = 50 * 1000,   /* after that, the first pause between two checks */
     LOOK_MAX_NS = 1000000, /* the pause doubles up to this limit */
     /* The thread gives up after this time. It is the time for all workers together, and long enough for a
      * busy machine. */

@@ -38,8 +38,8 @@ struct routes {
     uint16_t source[GRANULES_MAX];
     /* identifies its items, like in cluster_state; 0: old items must not be used */
     uint32_t items_id[GRANULES_MAX];
-    /* Changes when the items that this node has of the granule become invalid. Unlike `items_id`, it stays the
-     * same if this node goes on serving the granule while it begins or ceases to need leases. */
+    /* Changes when the items that this node has of the granule become invalid. Unlike `items_id`, it stays
+     * the same if this node goes on serving the granule while it begins or ceases to need leases. */
     uint32_t generation[GRANULES_MAX];
     /* how often each granule has got another holder, as far as this node has seen */
     uint32_t moved[GRANULES_MAX];

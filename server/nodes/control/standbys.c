@@ -19,7 +19,8 @@ static bool on_manifest_entry(void *owner, const struct node_process *dead, unsi
     return hooks.manifest_entry(c->server, dead, granule, out);
 }
 
-static void on_takes_over(void *owner, unsigned granule, const struct node_process *dead, enum promotion promotion)
+static void on_takes_over(void *owner, unsigned granule, const struct node_process *dead,
+                          enum promotion promotion)
 {
     const struct control *c = owner;
 

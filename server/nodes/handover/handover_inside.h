@@ -36,7 +36,7 @@ struct round {
     struct out page;    /* the names of the last page */
     size_t page_done;   /* bytes of it that were dealt with */
     unsigned take_keys; /* most keys in the next TAKE, see pace() */
-    int64_t min_ms;   /* how long a small TAKE needs */
+    int64_t min_ms;     /* how long a small TAKE needs */
     /* copy of handover->gained when the round began, for the granules with this source; 0 for all others */
     uint32_t gained[GRANULES_MAX];
 };

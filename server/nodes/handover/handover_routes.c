@@ -26,7 +26,7 @@ enum { NO_FAILOVER = UINT16_MAX };
 static uint16_t losses_to_compare(const struct server *server, const struct routes *r, unsigned g)
 {
     return server->standby != NULL && r->items_id[g] != 0 && r->losses[g] < HOLDERS_LOSSES_MAX ? r->losses[g]
-                                                                                            : NO_FAILOVER;
+                                                                                               : NO_FAILOVER;
 }
 
 /* ---- keep-memory while this node stands in for another one ---- */

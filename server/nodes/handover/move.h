@@ -26,7 +26,8 @@
  * others in this way, if it has failed to learn the features of this one.
  *
  * Numbers are little-endian, and the number in front of each field is its length in bytes:
- *   MOVE   8 process of the recipient   8 floor   8 number   8 bytes of room   1 kind   [8 uncertain   8 host]
+ *   MOVE   8 process of the recipient   8 floor   8 number   8 bytes of room   1 kind
+ *          [8 uncertain   8 host]
  *          the body of that kind. A TAKE has the boots of the donor in place of the host
  *          answer: 4 milliseconds since it was first written   1 enum move_flags   [4 fence count]
  *          the answer of that kind

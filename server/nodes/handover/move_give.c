@@ -37,7 +37,8 @@ static enum taken_what decide(const struct move_terms *terms, size_t size, size_
 static enum taken_what put_item(struct store_edit *e, const struct node_question *q, struct wire_item *item,
                                 struct out *out, size_t sent)
 {
-    struct move_terms *terms = store_is_unevictable(e->store, item->db, item->key, item->timed) ? q->terms : NULL;
+    struct move_terms *terms =
+        store_is_unevictable(e->store, item->db, item->key, item->timed) ? q->terms : NULL;
     size_t size = wire_item_size(item);
     enum taken_what what = decide(terms, size, sent + (q->terms != NULL ? q->terms->pinned : 0));
     bool pins = q->terms != NULL && q->terms->may_pin && e->blob != NULL && !e->packed &&

@@ -7,7 +7,7 @@
 #include "server/nodes/handover/reply_cache.h"
 
 enum { MOVE_RECEIPT = 16, MOVE_HEAD = 33, MOVE_ANSWER_HEAD = 5 }; /* bytes */
-enum { MOVE_UNCERTAIN = 8, MOVE_HOST = 8, MOVE_FENCE_COUNT = 4 };     /* more bytes with MOVE_KIND_RETAINS */
+enum { MOVE_UNCERTAIN = 8, MOVE_HOST = 8, MOVE_FENCE_COUNT = 4 }; /* more bytes with MOVE_KIND_RETAINS */
 enum { MOVE_GIVEN_UP = MOVE_RECEIPT + 1 }; /* bytes of a MOVE that gives up an answer */
 enum { MOVE_KIND = 31, MOVE_KIND_AGES = 32, MOVE_KIND_LOADS = 64, MOVE_KIND_RETAINS = 128 };
 /* In the answer to a BACK, TAKEN_NOTED without an item means that the key has never arrived. */
@@ -20,11 +20,11 @@ struct moves {
     /* as the recipient */
     pthread_mutex_t lock; /* for `donors`, their lists, and `last` */
     struct donor *donors;
-    uint64_t last;           /* number of the latest move */
-    _Atomic uint64_t last_uncertain;  /* this node's standby may lack the items of the moves up to this one */
-    struct fenced *fenced;   /* the donors that have fenced a standby */
-    _Atomic bool has_donors; /* so that an idle node needs no lock */
-    struct refusal {         /* keys for which requests have found no room */
+    uint64_t last;                   /* number of the latest move */
+    _Atomic uint64_t last_uncertain; /* this node's standby may lack the items of the moves up to this one */
+    struct fenced *fenced;           /* the donors that have fenced a standby */
+    _Atomic bool has_donors;         /* so that an idle node needs no lock */
+    struct refusal {                 /* keys for which requests have found no room */
         _Atomic uint64_t hash;
         _Atomic int64_t until_ms;
     } refusals[REFUSALS];

@@ -434,8 +434,8 @@ static uint8_t *put_receipt(struct server *server, struct donor *d, uint8_t *to,
     return number_put(number_put(to, joint_keys_process(server->joint_keys), 8), *floor, 8);
 }
 
-static struct call *send_wrapped(struct worker *w, uint16_t member, struct move *m, enum move_priority priority,
-                                 struct call_options *o)
+static struct call *send_wrapped(struct worker *w, uint16_t member, struct move *m,
+                                 enum move_priority priority, struct call_options *o)
 {
     bool retains = w->server->notes != NULL;
     bool has_loads = link_knows(links_find(w->links, member), PEER_KNOWS_LOADS);

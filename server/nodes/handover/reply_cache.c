@@ -186,7 +186,8 @@ uint64_t reply_cache_write_off(struct reply_cache *all, struct cached_reply_id i
 }
 
 uint64_t reply_cache_write_off_ended(struct reply_cache *all,
-                                     bool (*has_ended)(void *arg, const struct node_process *recipient), void *arg)
+                                     bool (*has_ended)(void *arg, const struct node_process *recipient),
+                                     void *arg)
 {
     uint64_t lost = 0;
     LOCKED(&all->lock);

@@ -67,7 +67,8 @@ void reply_cache_end(struct reply_cache *reply_cache, struct cached_reply_id id,
 uint64_t reply_cache_write_off(struct reply_cache *reply_cache, struct cached_reply_id id);
 /* The same for all answers to processes that have ended. */
 uint64_t reply_cache_write_off_ended(struct reply_cache *reply_cache,
-                                     bool (*has_ended)(void *arg, const struct node_process *recipient), void *arg);
+                                     bool (*has_ended)(void *arg, const struct node_process *recipient),
+                                     void *arg);
 
 /* Returns true if an answer that was begun at `since` or later is not confirmed yet. */
 bool reply_cache_is_open(struct reply_cache *reply_cache, instant since);

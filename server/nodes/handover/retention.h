@@ -48,8 +48,8 @@ void retention_drop(struct server *server, struct store_local *local, const stru
 
 /* The same without the lock, for a key that is about to arrive. */
 void retention_make_way(struct server *server, struct store_local *local, const struct key *key);
-/* This process has finished all moves below `floor`, but those up to `last_uncertain` may have failed. Drops the items
- * of the others, and lets the worker's answer wait until that is committed. */
+/* This process has finished all moves below `floor`, but those up to `last_uncertain` may have failed. Drops
+ * the items of the others, and lets the worker's answer wait until that is committed. */
 void retention_confirm(struct worker *w, uint64_t process, uint64_t floor, uint64_t last_uncertain);
 
 /* Sends this node's own retained items to a new standby, because the full sync leaves them out. The gate must

@@ -211,17 +211,17 @@ bool wire_item_of(struct store_edit *e, struct wire_item *item)
     if (!e->found && !e->graced)
         return false;
     *item = (struct wire_item){.key = {e->key.data, e->key.len},
-                            .value = store_edit_value(e),
-                            .db = e->key.db,
-                            .state = e->state,
-                            .key_binary = e->key_binary,
-                            .brief = e->brief,
-                            .timed = e->expires.ms != 0,
-                            .leased = e->herd.token != 0,
-                            .flags = e->flags,
-                            .grace_ms = e->herd.grace_ms,
-                            .fill_ms = e->herd.fill_ms,
-                            .cas = e->cas};
+                               .value = store_edit_value(e),
+                               .db = e->key.db,
+                               .state = e->state,
+                               .key_binary = e->key_binary,
+                               .brief = e->brief,
+                               .timed = e->expires.ms != 0,
+                               .leased = e->herd.token != 0,
+                               .flags = e->flags,
+                               .grace_ms = e->herd.grace_ms,
+                               .fill_ms = e->herd.fill_ms,
+                               .cas = e->cas};
     store_edit_tags(e, &item->tags);
     item->age_ms = wire_item_age_at(store_edit_created(e), e->now);
     if (state_is_collection(e->state) &&
@@ -270,9 +270,9 @@ bool wire_item_is_spent(const struct wire_item *item)
 enum store_status wire_item_build(struct wire_item *item, instant now)
 {
     bool is_collection = state_is_collection(item->state), is_valid = true;
-    size_t size = !is_collection                ? item->value.len
+    size_t size = !is_collection                   ? item->value.len
                   : item->state == ITEM_COLLECTION ? collection_arrival_size(item->value)
-                                                : 0;
+                                                   : 0;
     struct spent_pages *spent;
 
     if (size == 0)
@@ -324,8 +324,9 @@ static enum store_status put_handed(struct store_edit *e, const struct wire_item
     return status;
 }
 
-enum store_status wire_item_store(struct store *store, struct store_local *local, const struct wire_item *item,
-                                  instant now, uint64_t settled, const _Atomic bool *refused)
+enum store_status wire_item_store(struct store *store, struct store_local *local,
+                                  const struct wire_item *item, instant now, uint64_t settled,
+                                  const _Atomic bool *refused)
 {
     struct key key = store_key_in(store, item->db, item->key);
     struct store_value v = {.head = item->value,
@@ -366,8 +367,8 @@ enum store_status wire_item_store(struct store *store, struct store_local *local
     store_edit_begin(store, local, &key, now, &e);
     if (item->leased) {
         v.herd.granted = (instant){store_edit_steady(&e).ms - (int64_t)item->granted_ms_ago};
-        v.herd.lease_only_ms =
-            lease_only_ms(now, (span){(int64_t)item->lease_ms - item->granted_ms_ago}, v.expires, item->grace_ms);
+        v.herd.lease_only_ms = lease_only_ms(now, (span){(int64_t)item->lease_ms - item->granted_ms_ago},
+                                             v.expires, item->grace_ms);
     }
     if (!e.found && !e.graced && (item->trip.is_local || !store_edit_may_be_void(&e, &item->tags, settled)) &&
         (refused == NULL || !atomic_load_explicit(refused, memory_order_relaxed)))
@@ -386,7 +387,8 @@ bool wire_item_carry(struct store_edit *e, span earlier, struct carried *c)
         return false;
     c->copy = NULL;
     shifts = item->clock_ms != 0 && earlier.ms != 0;
-    if (e->blob != NULL && !e->packed && (!shifts || (item->value.len > PACKED_MAX && blob_is_sole(e->blob)))) {
+    if (e->blob != NULL && !e->packed &&
+        (!shifts || (item->value.len > PACKED_MAX && blob_is_sole(e->blob)))) {
         if (shifts)
             hashed_shift_moments(store_edit_bytes(e), (double)-earlier.ms);
         blob_pin(e->blob);

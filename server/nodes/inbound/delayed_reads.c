@@ -25,11 +25,13 @@ static bool has_room(const struct worker *w, const struct inbound *inbound)
     return inbound->waiting_len < (uint32_t)option_live(w->exec.options, cluster_guests_max) / 2;
 }
 
-bool inbound_delay(struct worker *w, struct inbound *inbound, const struct entry *e, const struct asked *asked)
+bool inbound_delay(struct worker *w, struct inbound *inbound, const struct entry *e,
+                   const struct asked *asked)
 {
     struct remote_request *remote = request_of(inbound->spare);
 
-    if (is_pipelined(w->batch, asked) || !has_room(w, inbound) || (remote->read = long_read_begin(w, e)).ticket == 0)
+    if (is_pipelined(w->batch, asked) || !has_room(w, inbound) ||
+        (remote->read = long_read_begin(w, e)).ticket == 0)
         return false;
     DL_APPEND2(w->links->inbound->delayed, remote, prev_delayed, next_delayed);
     return true;
@@ -48,8 +50,8 @@ bool inbound_end_delay(struct conn *c)
 
 void inbound_unpack(struct worker *w)
 {
-    for (struct remote_request *remote = w->links->inbound->delayed; remote != NULL && !long_read_go_on(w, &remote->read);
-         remote = remote->next_delayed)
+    for (struct remote_request *remote = w->links->inbound->delayed;
+         remote != NULL && !long_read_go_on(w, &remote->read); remote = remote->next_delayed)
         conn_wake_later(&remote->conn, PARK_WOKEN);
 }
 

@@ -250,8 +250,8 @@ static enum took take_frame(struct worker *w, struct inbound *inbound, const str
     case PEER_TRANSACTION: return take(w, w->batch, header, body);
     case PEER_FORGET:
         if (header->id == PEER_NO_CALL && header->epoch != 0 && inbound->link->session.got_lease)
-            herd_lessees_gone(
-                w->server, (struct lessee_route){.connection = &inbound->link->session, .client = header->epoch});
+            herd_lessees_gone(w->server, (struct lessee_route){.connection = &inbound->link->session,
+                                                               .client = header->epoch});
         if ((request = inbound_find(inbound, header->id)) == NULL)
             return TOOK_OTHER;
         if (waits_elsewhere(&request->session))
@@ -475,8 +475,8 @@ static void tell_if_here(struct worker *w, struct conn *c)
 
 /* The request has to wait, so it keeps the session that has executed it, and a copy of its frame. Returns
  * false if the link should be closed. */
-static bool take_in(struct worker *w, struct inbound *inbound, const struct entry *e, const struct asked *asked,
-                    struct slice frame)
+static bool take_in(struct worker *w, struct inbound *inbound, const struct entry *e,
+                    const struct asked *asked, struct slice frame)
 {
     struct conn *c = inbound->spare;
 
@@ -522,8 +522,8 @@ static bool is_of_round(const struct peer_header *header)
 }
 
 /* Notes whether the requests of a frame were executed at once. */
-static void note_order(struct exec *x, struct inbound *inbound, const struct entry *e, const struct asked *asked,
-                       uint64_t line, bool executed)
+static void note_order(struct exec *x, struct inbound *inbound, const struct entry *e,
+                       const struct asked *asked, uint64_t line, bool executed)
 {
     pipeline_order_note(&inbound->pipeline_order, line, executed);
     for (unsigned i = 0; !executed && is_of_round(&asked->header) && i < asked->parts; i++)
@@ -620,7 +620,8 @@ static unsigned execute(struct worker *w, struct inbound *inbound, struct dispat
 /* This node lost its right to serve keys during the batch, see routes_are_void(). So the asking nodes
  * learn that the outcome of their requests is unknown. Requests that have begun to wait continue to do so.
  * A withheld answer becomes void by itself, and no request may get two answers (rule 7 of link.h). */
-static void replace_answers(struct worker *w, struct inbound *inbound, unsigned done, size_t mark, size_t pins)
+static void replace_answers(struct worker *w, struct inbound *inbound, unsigned done, size_t mark,
+                            size_t pins)
 {
     const struct conn *waits;
 
@@ -647,7 +648,8 @@ static void enter(struct worker *w, struct session *s)
     stats_batch_whole(w->stats);
 }
 
-static unsigned execute_batch(struct worker *w, struct inbound *inbound, struct dispatch_input *in, bool *alive)
+static unsigned execute_batch(struct worker *w, struct inbound *inbound, struct dispatch_input *in,
+                              bool *alive)
 {
     struct exec *x = &w->exec;
     size_t mark = out_mark(x->out), pins = x->out->pins_len;
@@ -733,7 +735,8 @@ static enum dispatch_status serve_again(struct worker *w, struct conn *c, struct
     remote->asked.status = PEER_OK;
     enter(w, &c->session);
     declare(x, &b->entries[0]);
-    (void)answer(w, inbound, &b->entries[0], &remote->asked); /* no other request uses this session afterwards */
+    /* no other request uses this session afterwards */
+    (void)answer(w, inbound, &b->entries[0], &remote->asked);
     if ((is_void = c->session.parked == PARK_NOT && batch_is_void(w, true))) {
         out_cut(x->out, mark, pins);
         inbound_put_status(x->out, w, &remote->asked.header, PEER_LOST);

@@ -215,7 +215,8 @@ void inbound_request_leave(struct conn *c)
     }
     unlist_request(inbound, c);
     if (!request_of(c)->answered)
-        inbound_put_status(inbound_answers(inbound->link), c->worker, &request_of(c)->asked.header, PEER_LOST);
+        inbound_put_status(inbound_answers(inbound->link), c->worker, &request_of(c)->asked.header,
+                           PEER_LOST);
 }
 
 void inbound_withdraw(struct conn *c)
@@ -321,7 +322,8 @@ static bool answer_and_seal(struct worker *w, struct inbound *inbound, const uin
     return link->tls != NULL;
 }
 
-bool inbound_greet(struct worker *w, struct inbound *inbound, const struct peer_header *header, struct slice body)
+bool inbound_greet(struct worker *w, struct inbound *inbound, const struct peer_header *header,
+                   struct slice body)
 {
     uint8_t frame[PEER_GREETING_MAX], *end = frame;
     struct handshake_self self = handshake_self_of(w->server, w->steady);
@@ -394,7 +396,8 @@ static void end(struct worker *w, struct inbound *inbound)
             inbound_withdraw(c);
     }
     /* Otherwise, a script could be the first to find out, and it cannot wait for a new link. */
-    inbound_put_status(inbound_answers(inbound->link), w, &(struct peer_header){.id = PEER_NO_CALL}, PEER_CLOSING);
+    inbound_put_status(inbound_answers(inbound->link), w, &(struct peer_header){.id = PEER_NO_CALL},
+                       PEER_CLOSING);
     if (!timers_set(&w->timers, &inbound->link->timer, after(w->steady, (span){GOODBYE_MS})))
         conn_close(inbound->link);
 }
@@ -431,9 +434,12 @@ void inbound_turn(struct worker *w)
 /* The requests of a client for one key form a list, and only the first one has been executed. */
 static void check_line(const struct inbound *inbound, const struct remote_request *remote)
 {
-    CHECK(remote->before == NULL || (remote->before->behind == remote && remote->before->line == remote->line));
-    CHECK(remote->before == NULL || (remote->stood_behind && (remote->conn.session.holding & HOLDS_OF_REQUEST) == 0));
-    CHECK(remote->behind == NULL || (remote->behind->before == remote && last_in_line(inbound, remote->line) != remote));
+    CHECK(remote->before == NULL ||
+          (remote->before->behind == remote && remote->before->line == remote->line));
+    CHECK(remote->before == NULL ||
+          (remote->stood_behind && (remote->conn.session.holding & HOLDS_OF_REQUEST) == 0));
+    CHECK(remote->behind == NULL ||
+          (remote->behind->before == remote && last_in_line(inbound, remote->line) != remote));
 }
 
 void inbound_check(const struct conn *link)

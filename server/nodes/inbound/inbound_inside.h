@@ -36,7 +36,7 @@ struct inbound {
     struct remote_request *lines;
     struct pipeline_order pipeline_order;
     struct round_order round_order;
-    size_t reply_max;        /* maximum size of one reply */
+    size_t reply_max;         /* maximum size of one reply */
     struct user *script_user; /* for frames.c: the user of the last script that has limited rights */
 };
 
@@ -100,8 +100,8 @@ void inbound_end_answer(struct worker *w, struct out *out, size_t mark, size_t p
 /* If this answer depends on a change that other nodes must be told first, keeps it until then
  * (net/withheld.h). The answer begins at the mark in the worker's `out`. Returns false if the link should be
  * closed. */
-bool inbound_hold(struct worker *w, const struct inbound *inbound, const struct peer_header *asked, size_t mark,
-                  size_t pins);
+bool inbound_hold(struct worker *w, const struct inbound *inbound, const struct peer_header *asked,
+                  size_t mark, size_t pins);
 /* Returns true if the time of a request has passed. Its client has already been told that it failed, or
  * another node has executed it. */
 bool inbound_is_late(struct worker *w, const struct peer_header *asked);
@@ -116,13 +116,15 @@ bool inbound_answer_node(struct worker *w, const struct inbound *inbound, const 
 void inbound_run_bundle(struct worker *w, struct inbound *inbound, unsigned first);
 
 /* Handles one frame of the handshake. Returns false if the link should be closed. */
-bool inbound_greet(struct worker *w, struct inbound *inbound, const struct peer_header *header, struct slice body);
+bool inbound_greet(struct worker *w, struct inbound *inbound, const struct peer_header *header,
+                   struct slice body);
 /* Logs why a link is refused, and returns false. */
 bool inbound_turn_away(struct worker *w, const struct conn *link, enum handshake_fault fault);
 
 /* ---- delayed_reads.c ---- */
 /* Returns true if this entry of the batch has to wait, as the link's spare request. */
-bool inbound_delay(struct worker *w, struct inbound *inbound, const struct entry *e, const struct asked *asked);
+bool inbound_delay(struct worker *w, struct inbound *inbound, const struct entry *e,
+                   const struct asked *asked);
 /* Call it when a request is executed again or closed. Returns false if it was not delayed. */
 bool inbound_end_delay(struct conn *request);
 /* Does the steps of one turn, and wakes the requests that are ready. */

@@ -43,8 +43,8 @@ static bool is_committed(const struct worker *w, uint64_t group)
 }
 
 /* `fence_count` is the field of struct withheld. */
-static bool hold(struct worker *w, const struct inbound *inbound, const struct peer_header *asked, size_t mark,
-                 size_t pins, uint32_t fence_count)
+static bool hold(struct worker *w, const struct inbound *inbound, const struct peer_header *asked,
+                 size_t mark, size_t pins, uint32_t fence_count)
 {
     uint64_t until = withheld_take_seen(&w->exec);
 
@@ -57,8 +57,8 @@ static bool hold(struct worker *w, const struct inbound *inbound, const struct p
     return true;
 }
 
-bool inbound_hold(struct worker *w, const struct inbound *inbound, const struct peer_header *asked, size_t mark,
-                  size_t pins)
+bool inbound_hold(struct worker *w, const struct inbound *inbound, const struct peer_header *asked,
+                  size_t mark, size_t pins)
 {
     return w->server->standby == NULL || hold(w, inbound, asked, mark, pins, 0);
 }
@@ -157,7 +157,8 @@ bool inbound_answer_node(struct worker *w, const struct inbound *inbound, const 
         head.time_ms = (uint32_t)question.began_steady.ms;
     put_head(out, mark, pinned, &head, status);
     if (kind->waits_for_changes && w->server->standby != NULL)
-        alive = hold(w, inbound, header, mark, pins, header->kind == PEER_MOVE ? question.fence_count + 1 : 0);
+        alive =
+            hold(w, inbound, header, mark, pins, header->kind == PEER_MOVE ? question.fence_count + 1 : 0);
     if (may_withhold_move)
         w->server->withheld_moves--;
     return alive;

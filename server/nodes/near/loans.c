@@ -8,13 +8,13 @@
 
 enum {
     LOANS_MAX = 4096,
-    LINES = 1024,        /* lists of the hash table */
-    CELLS = 32 * LINES,  /* of the filter. The keys of a cell are in the same list */
-    RESTS = 1024,        /* number of keys for which the module remembers how often they change */
-    REST_MIN_MS = 10,  /* pause after a change, for a key that seldom changes */
+    LINES = 1024,       /* lists of the hash table */
+    CELLS = 32 * LINES, /* of the filter. The keys of a cell are in the same list */
+    RESTS = 1024,       /* number of keys for which the module remembers how often they change */
+    REST_MIN_MS = 10,   /* pause after a change, for a key that seldom changes */
     REST_MAX_MS = 1000, /* pause for a key that changes all the time */
-    QUIET_MS = 250,      /* so long must such a key stay unchanged at the end of its pause */
-    WORTH = 8,           /* lending a key is worthwhile if it is lent this many times longer than the pause */
+    QUIET_MS = 250,     /* so long must such a key stay unchanged at the end of its pause */
+    WORTH = 8,          /* lending a key is worthwhile if it is lent this many times longer than the pause */
 };
 
 struct record {

@@ -24,7 +24,8 @@
 enum {
     SAME_MS = 5000, /* two nodes execute the same command within this time */
     UNCONFIRMED_BYTES = 1 << 20,
-    UNCONFIRMED_BYTES_MAX = 8 * UNCONFIRMED_BYTES, /* the standby's thread may be too busy to close the replica */
+    /* the standby's thread may be too busy to close the replica */
+    UNCONFIRMED_BYTES_MAX = 8 * UNCONFIRMED_BYTES,
     NOTED_BYTES = 16 * 1024, /* a longer list is left to a scan, so that it does not fill the store's notes */
 };
 
@@ -66,7 +67,8 @@ static void forget(struct replica *replica, struct unconfirmed_drop *d)
 bool drops_apply(struct replica *replica)
 {
     while (replica->drops != NULL && replica->drops_bytes <= NOTED_BYTES &&
-           apply(replica->server, replica->owner, replica->drops->db, replica->drops->drop.len > 0 ? &replica->drops->drop : NULL))
+           apply(replica->server, replica->owner, replica->drops->db,
+                 replica->drops->drop.len > 0 ? &replica->drops->drop : NULL))
         forget(replica, replica->drops);
     return replica->drops == NULL && replica->scan == NULL;
 }
@@ -148,7 +150,8 @@ void drops_note_manifest(struct replica *replica)
 void drops_heard(struct replica *replica, int64_t sent_ms)
 {
     bool has_given = replica->manifest != NULL && replica->has_given_granules;
-    int64_t margin_ms = replica->drops != NULL && (replica->server->standby->is_mixed || has_given) ? SAME_MS : 0;
+    int64_t margin_ms =
+        replica->drops != NULL && (replica->server->standby->is_mixed || has_given) ? SAME_MS : 0;
 
     while (replica->drops != NULL && replica->drops->ms + margin_ms < sent_ms)
         forget(replica, replica->drops);
@@ -176,7 +179,8 @@ static bool remember(struct replica *replica, unsigned db, const struct group_dr
 
     for (unsigned i = 0; i < count; i++)
         bytes += drop->names[i].len;
-    if ((replica->drops != NULL && replica->drops_bytes + bytes > UNCONFIRMED_BYTES_MAX) || (d = malloc(bytes)) == NULL)
+    if ((replica->drops != NULL && replica->drops_bytes + bytes > UNCONFIRMED_BYTES_MAX) ||
+        (d = malloc(bytes)) == NULL)
         return false;
     *d = (struct unconfirmed_drop){.hash = hash, .ms = now_ms, .bytes = bytes, .db = db};
     if (drop != NULL)

@@ -54,8 +54,8 @@ static struct replica *find(struct replicas *all, const struct node_process *dea
 static void copy_flushes(const struct replica *replica, unsigned g, bool *databases)
 {
     for (unsigned db = 0; flushes_have_any(&replica->manifest->flushes, g) && db < STORE_DATABASES_MAX; db++)
-        databases[db] =
-            replica->manifest->granules[g].source.boots > 0 && flushes_have(&replica->manifest->flushes, db, g);
+        databases[db] = replica->manifest->granules[g].source.boots > 0 &&
+                        flushes_have(&replica->manifest->flushes, db, g);
 }
 
 static bool close_replica(struct server *server, const struct node_process *dead, unsigned granule,
@@ -64,7 +64,8 @@ static bool close_replica(struct server *server, const struct node_process *dead
     LOCKED(&server->standby->replicas->lock);
     struct replica *replica = find(server->standby->replicas, dead, false);
 
-    if (replica == NULL || replica->is_applying || replica->manifest->granules[granule].data_epoch.number == 0)
+    if (replica == NULL || replica->is_applying ||
+        replica->manifest->granules[granule].data_epoch.number == 0)
         return false;
     if (replica->state == REPLICA_OPEN || replica->spare_ms != 0) {
         replica_set_state(replica, REPLICA_CLOSED);
@@ -500,8 +501,8 @@ static void bring_some(struct worker *w, struct replica *replica)
         return;
     }
     f.db = hidden->clients[replica->bring_db];
-    replica->bring_cursor =
-        store_scan(w->server->store, replica->bring_db, replica->bring_cursor, STEP_ITEMS, w->now, note_name, &f);
+    replica->bring_cursor = store_scan(w->server->store, replica->bring_db, replica->bring_cursor, STEP_ITEMS,
+                                       w->now, note_name, &f);
     bring_named(w, &f.names);
     replica->bring_db += replica->bring_cursor == 0;
 }

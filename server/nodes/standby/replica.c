@@ -107,8 +107,8 @@ static bool shed_spares(struct replicas *all)
     bool some = false;
 
     for (struct replica *replica = all->all; replica < all->all + HIDDEN_REPLICAS; replica++) {
-        if ((replica->state != REPLICA_OPEN && replica->state != REPLICA_CLOSED) || replica->spare_ms == 0 || replica->uses > 0 ||
-            may_be_relied_on(replica))
+        if ((replica->state != REPLICA_OPEN && replica->state != REPLICA_CLOSED) || replica->spare_ms == 0 ||
+            replica->uses > 0 || may_be_relied_on(replica))
             continue;
         replica_set_state(replica, REPLICA_VOID);
         replica->end = FEED_OVER;
@@ -285,7 +285,8 @@ static void free_void(struct replicas *all)
     }
 }
 
-static struct replica *begin_replica(struct replicas *all, const struct node_process *holder, uint64_t session)
+static struct replica *begin_replica(struct replicas *all, const struct node_process *holder,
+                                     uint64_t session)
 {
     LOCKED(&all->lock);
     struct replica *replica = all->all;
@@ -293,7 +294,8 @@ static struct replica *begin_replica(struct replicas *all, const struct node_pro
 
     while (replica < all->all + HIDDEN_REPLICAS && replica->state != REPLICA_FREE)
         replica++;
-    if (replica == all->all + HIDDEN_REPLICAS || (replica->notes == NULL && (replica->notes = notes_new()) == NULL))
+    if (replica == all->all + HIDDEN_REPLICAS ||
+        (replica->notes == NULL && (replica->notes = notes_new()) == NULL))
         return NULL;
     calls.arg = replica;
     if ((replica->replay = replay_begin_replica(all->server, all->local, &calls)) == NULL)
@@ -334,7 +336,8 @@ static struct replica *find_session(struct replicas *all, const struct node_proc
     struct replica *found = NULL;
 
     for (struct replica *replica = all->all; replica < all->all + HIDDEN_REPLICAS; replica++) {
-        if ((replica->state != REPLICA_OPEN && replica->state != REPLICA_CLOSED) || !process_equals(&replica->holder, holder))
+        if ((replica->state != REPLICA_OPEN && replica->state != REPLICA_CLOSED) ||
+            !process_equals(&replica->holder, holder))
             continue;
         if (replica->session == session && replica->state == REPLICA_OPEN)
             found = replica;
@@ -350,8 +353,8 @@ static bool uses_replica_of(struct replicas *all, const struct node_process *hol
     LOCKED(&all->lock);
     const struct replica *replica = all->all;
 
-    while (replica < all->all + HIDDEN_REPLICAS &&
-           !(replica->state == REPLICA_CLOSED && replica->uses > 0 && process_equals(&replica->holder, holder)))
+    while (replica < all->all + HIDDEN_REPLICAS && !(replica->state == REPLICA_CLOSED && replica->uses > 0 &&
+                                                     process_equals(&replica->holder, holder)))
         replica++;
     return replica < all->all + HIDDEN_REPLICAS;
 }
@@ -383,8 +386,9 @@ static void greet(struct replicas *all, struct feed_conn *in)
         refuse(in, is_new ? FEED_DELETED : FEED_OVER);
         return;
     }
-    if (replica == NULL && (!(is_freeing(all) || has_room_for(all->server, number_get(in->question + 16, 8))) ||
-                      (replica = begin_replica(all, &holder, session)) == NULL)) {
+    if (replica == NULL &&
+        (!(is_freeing(all) || has_room_for(all->server, number_get(in->question + 16, 8))) ||
+         (replica = begin_replica(all, &holder, session)) == NULL)) {
         refuse(in, FEED_NO_ROOM);
         return;
     }
@@ -429,14 +433,15 @@ static enum feed_status take_manifest(struct replicas *all, struct replica *repl
 }
 
 /* A change that does not fit its key has come too late, so the replica is incomplete. */
-static enum feed_status take_records(struct replicas *all, struct replica *replica, const struct feed_message *m,
-                                     struct blob *large)
+static enum feed_status take_records(struct replicas *all, struct replica *replica,
+                                     const struct feed_message *m, struct blob *large)
 {
     struct replay_report before = replay_report(replica->replay), after;
     enum replay_status status;
 
     replay_set_ahead(replica->replay, m->other_ms + REPLICA_LATE_MS);
-    status = large != NULL ? replay_large_frame(replica->replay, m->body, large) : replay_frame(replica->replay, m->body);
+    status = large != NULL ? replay_large_frame(replica->replay, m->body, large)
+                           : replay_frame(replica->replay, m->body);
     after = replay_report(replica->replay);
     if (after.copies != before.copies || after.prolonged != before.prolonged) {
         all->copies += after.copies - before.copies;
@@ -456,7 +461,8 @@ static enum feed_status take(struct replicas *all, struct replica *replica, cons
         return FEED_DELETED;
     CHECK(replica->is_applying && replica->uses == 0);
     replica->applied++;
-    return m->kind == FEED_MANIFEST ? take_manifest(all, replica, m->body) : take_records(all, replica, m, large);
+    return m->kind == FEED_MANIFEST ? take_manifest(all, replica, m->body)
+                                    : take_records(all, replica, m, large);
 }
 
 static enum feed_status take_large(struct replicas *all, struct feed_conn *in, struct feed_message *m)
@@ -578,8 +584,8 @@ static bool is_needed(struct replica *replica, const struct view *view, int64_t 
         if (replica->is_abandoned)
             return false;
         return now_ms - replica->heard_ms < (replica->feed_conn != NULL  ? SILENT_MS
-                                       : replica->manifest != NULL ? UNCONNECTED_MS
-                                                             : RELIED_ON_MS);
+                                             : replica->manifest != NULL ? UNCONNECTED_MS
+                                                                         : RELIED_ON_MS);
     }
     if (replica->manifest == NULL)
         return now_ms - replica->heard_ms < RELIED_ON_MS; /* this node may not know the holder yet */
@@ -611,7 +617,8 @@ static void forget_old(struct replicas *all, int64_t now_ms)
     for (struct replica *replica = all->all; r != NULL && replica < all->all + HIDDEN_REPLICAS; replica++) {
         replica_follow_losses(replica, r);
         drops_maintain(replica);
-        if ((replica->state == REPLICA_OPEN || replica->state == REPLICA_CLOSED) && !may_stay(replica, r->view, now_ms)) {
+        if ((replica->state == REPLICA_OPEN || replica->state == REPLICA_CLOSED) &&
+            !may_stay(replica, r->view, now_ms)) {
             replica_set_state(replica, REPLICA_VOID);
             replica->end = FEED_OVER;
         }

@@ -15,7 +15,7 @@ static uint16_t find_holder(const struct replica *replica, const struct view *vi
     uint16_t member = view_find(view, &replica->holder.id);
 
     return view_lives(view, member) && routes_boots(&view->members[member]) == replica->holder.boots ? member
-                                                                                               : NOBODY;
+                                                                                                     : NOBODY;
 }
 
 void replica_follow_losses(struct replica *replica, const struct routes *r)

@@ -398,7 +398,8 @@ static bool is_able(void *arg, uint16_t member)
 {
     const struct candidates *c = arg;
     const struct view_member *m = &c->view->members[member];
-    const struct cooldown *cooldown = find_cooldown(c->server->standby, &(struct node_process){m->id, routes_boots(m)});
+    const struct cooldown *cooldown =
+        find_cooldown(c->server->standby, &(struct node_process){m->id, routes_boots(m)});
 
     return rule_news_standby_of(c->server, m) == PEER_HAS_STANDBY &&
            (cooldown == NULL || clock_ticks_ms() >= cooldown->until_ms);

@@ -36,9 +36,9 @@ struct standby {
     struct feed feeds[FEEDS];
     enum fence_state fencing;
     int64_t deferred_ms; /* since when a fence is deferred although there is a quorum; 0: none is deferred */
-    int64_t death_uncertain_ms;  /* when the death of the failed standby was last in doubt */
-    struct feed *successor;   /* the second feed with a manifest, while the standby is replaced */
-    bool has_passed_manifest; /* its barrier is behind that manifest */
+    int64_t death_uncertain_ms; /* when the death of the failed standby was last in doubt */
+    struct feed *successor;     /* the second feed with a manifest, while the standby is replaced */
+    bool has_passed_manifest;   /* its barrier is behind that manifest */
     struct cooldown cooldown[COOLDOWNS];
     struct node_id wanted; /* the best standby, and since when */
     int64_t wanted_ms, ticked_ms;
@@ -53,11 +53,11 @@ struct standby {
     bool has_quorum;                     /* the same */
     uint64_t recovered_version;          /* of the manifest, when the last recovery ended */
     uint64_t recovered_group;            /* of the journal, at the same moment */
-    uint32_t opened[GRANULES_MAX];       /* the `items_id` with which this node has last served each granule */
+    uint32_t opened[GRANULES_MAX];       /* the `items_id` with which this node last served each granule */
     bool has_source[GRANULES_MAX];
     bool is_source_stale[GRANULES_MAX]; /* the standby must not pull from the source */
-    unsigned stale_sources;              /* how many are */
-    struct store_local *local;    /* for the control thread */
+    unsigned stale_sources;             /* how many are */
+    struct store_local *local;          /* for the control thread */
 
     /* ---- protection_state.c ---- */
     _Atomic enum protection_gap gap; /* as far as it follows from the fields under the lock */

@@ -24,8 +24,8 @@
 #include "server/store/eviction/own_writes.h"
 
 enum {
-    LOOK_MIN = 100,         /* instructions between two checks of the clock */
-    LOOK_MAX = 10000,        /* the number grows up to this limit */
+    LOOK_MIN = 100,           /* instructions between two checks of the clock */
+    LOOK_MAX = 10000,         /* the number grows up to this limit */
     QUICK_NS = 1000000,       /* as long as the instructions take less time than this */
     TURN_MS = 20,             /* how long a script that has paused before runs until the next pause */
     TEXT_MAX = 600,           /* the longest error text. More text is added behind it, and must also fit */

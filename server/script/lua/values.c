@@ -148,7 +148,7 @@ enum { TEXT_MAX = 1024, DEPTH_MAX = 1000 };
 
 struct answering {
     struct exec *x;
-    int resp;    /* set by redis.setresp(): decides whether true becomes :1 or #t */
+    int resp;         /* set by redis.setresp(): decides whether true becomes :1 or #t */
     size_t max_bytes; /* limit for the reply in bytes, because a table can contain itself twice */
 };
 

@@ -70,7 +70,8 @@ void policy_change_begin(struct shard *s, const struct policy_change *prepared)
         return;
     for (unsigned queue = 0; queue < LOG_QUEUES; queue++)
         for (uint32_t n = s->log.queues[queue].oldest; n != 0; n = s->log.segments[n].newer)
-            change->places[change->places_len++] = (struct policy_change_place){n, s->log.segments[n].generation};
+            change->places[change->places_len++] =
+                (struct policy_change_place){n, s->log.segments[n].generation};
 }
 
 void policy_change_admitted(struct shard *s, slot_id id)

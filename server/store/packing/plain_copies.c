@@ -13,8 +13,8 @@
 #include "server/store/memory/hazard.h"
 
 enum {
-    COPIES_MAX = 4096, /* values further down the ranking get few reads */
-    READS_MIN = 2,    /* many values are read only once */
+    COPIES_MAX = 4096,  /* values further down the ranking get few reads */
+    READS_MIN = 2,      /* many values are read only once */
     DROPS_AT_ONCE = 32, /* then readers get the lock */
     HOT_PLACES = 64,
     HOT_READS = SKETCH_COUNT_MAX, /* in one round. The sketch would not count further ones anyway */

@@ -15,8 +15,8 @@ enum advise_verdict {
 };
 
 struct advise_estimate {
-    double misses; /* a share of the reads */
-    double uncertainty;  /* so much of it might go away with more time. 0 if this is too little to matter */
+    double misses;      /* a share of the reads */
+    double uncertainty; /* so much of it might go away with more time. 0 if this is too little to matter */
 };
 
 struct advise_row {

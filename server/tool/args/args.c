@@ -179,8 +179,8 @@ void args_refuse_words(struct args *a)
     const struct tool_command *c = a->command;
 
     if (a->count > c->max_words)
-        refuse(a, "%s: '%s' was not expected; see corral %s --help", c->name, LOG_STRING(a->words[c->max_words]),
-               c->name);
+        refuse(a, "%s: '%s' was not expected; see corral %s --help", c->name,
+               LOG_STRING(a->words[c->max_words]), c->name);
     else
         refuse(a, "%s needs %s, for example: corral %s", c->name,
                c->needs != NULL ? c->needs : "other arguments", c->example);

@@ -32,8 +32,8 @@ enum tool_dashes {
 struct tool_command {
     enum tool_command_id id;
     const char *name;
-    int min_words, max_words;     /* how many words it takes, without its name and the options */
-    const char *actions; /* the choices for the first word, with spaces between them; may be NULL */
+    int min_words, max_words; /* how many words it takes, without its name and the options */
+    const char *actions;      /* the choices for the first word, with spaces between them; may be NULL */
     enum tool_dashes dashes;
     bool abbreviates;    /* its options may be shortened. Do not set this for new commands */
     bool connects;       /* the node is connected before the command runs */

@@ -27,8 +27,8 @@ struct pair {
     struct situation situation;
     bool is_last_look; /* keys that still differ are reported */
     struct key_set *changed;
-    struct key_set *streams; /* with consumer groups, so they change without events */
-    struct key_set *unexplained;  /* the servers differ, and the event that explains it may still arrive */
+    struct key_set *streams;     /* with consumer groups, so they change without events */
+    struct key_set *unexplained; /* the servers differ, and the event that explains it may still arrive */
     struct key_set *drops[KNOWN_SIDES][DROP_KINDS]; /* groups that clients of this server have dropped */
 };
 

@@ -34,15 +34,15 @@ struct situation {
 
 enum verdict {
     VERDICT_LEAVE,
-    VERDICT_WAIT,     /* like VERDICT_LEAVE, but the events so far are still needed */
-    VERDICT_AGREE,    /* both servers have the same: remember it */
-    VERDICT_KEEP,     /* the node had the key before the import: remember both values */
-    VERDICT_COPY,     /* from the source to the node */
-    VERDICT_BACK,     /* from the node to the source */
-    VERDICT_OVERRULE, /* like VERDICT_COPY, but a change at the node is lost */
-    VERDICT_PART,     /* rule 4 */
-    VERDICT_HOLD,     /* rule 5 */
-    VERDICT_UNEXPLAINED,    /* the servers differ, and no event has said why yet */
+    VERDICT_WAIT,        /* like VERDICT_LEAVE, but the events so far are still needed */
+    VERDICT_AGREE,       /* both servers have the same: remember it */
+    VERDICT_KEEP,        /* the node had the key before the import: remember both values */
+    VERDICT_COPY,        /* from the source to the node */
+    VERDICT_BACK,        /* from the node to the source */
+    VERDICT_OVERRULE,    /* like VERDICT_COPY, but a change at the node is lost */
+    VERDICT_PART,        /* rule 4 */
+    VERDICT_HOLD,        /* rule 5 */
+    VERDICT_UNEXPLAINED, /* the servers differ, and no event has said why yet */
 };
 enum verdict verdict_of(const struct known_key *key, const struct summary is[KNOWN_SIDES],
                         const struct situation *situation);

@@ -13,7 +13,7 @@ struct upload {
     bool only_counts;   /* there is no node */
     char *keep;         /* the node's option. NULL: it is not known */
     bool lacks_db[STORE_DATABASES_MAX];
-    unsigned failed_waits;      /* for memory at the node */
+    unsigned failed_waits;    /* for memory at the node */
     uint64_t keys, libraries; /* that were stored */
     uint64_t existing, refused, unkept;
 };

@@ -201,8 +201,9 @@ static enum move_priority return_priority(const struct worker *w)
 {
     const struct view *view = w->routes.routes->view;
 
-    return view->moving > 0 || view->owner[0] == NOBODY || control_drains(w->server->control) ? PRIORITY_CRITICAL
-                                                                                              : PRIORITY_REQUEST;
+    return view->moving > 0 || view->owner[0] == NOBODY || control_drains(w->server->control)
+               ? PRIORITY_CRITICAL
+               : PRIORITY_REQUEST;
 }
 
 static void call_back(struct worker *w, bool is_noted)

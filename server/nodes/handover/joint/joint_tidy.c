@@ -22,9 +22,9 @@
 #include "server/store/eviction/moved.h"
 
 enum {
-    LOOKED_THROUGH = 256,      /* number of guests that are checked in each turn */
-    IDLE_MS = 1000,            /* a key goes home when no joint request has needed it for this time */
-    IDLE_BYTES = 4096,         /* a large key stays for one more second for each of these bytes */
+    LOOKED_THROUGH = 256,     /* number of guests that are checked in each turn */
+    IDLE_MS = 1000,           /* a key goes home when no joint request has needed it for this time */
+    IDLE_BYTES = 4096,        /* a large key stays for one more second for each of these bytes */
     IDLE_MAX_MS = 600 * 1000, /* no key stays longer than this without being needed */
     /* While the node is full, an unevictable key stays only about as long as its move takes. */
     FULL_IDLE_MS = 50,

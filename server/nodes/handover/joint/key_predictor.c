@@ -8,10 +8,10 @@
 #include "server/core/out.h"
 
 enum {
-    PATTERNS = 16,    /* BullMQ has about eight keys for each job */
-    SIGHTINGS = 256,  /* see struct sighting */
-    STEP_MAX = 8,     /* a loop may skip some elements, such as scores */
-    STREAK_MIN = 3, /* a shorter streak may be chance */
+    PATTERNS = 16,   /* BullMQ has about eight keys for each job */
+    SIGHTINGS = 256, /* see struct sighting */
+    STEP_MAX = 8,    /* a loop may skip some elements, such as scores */
+    STREAK_MIN = 3,  /* a shorter streak may be chance */
     /* After so many searches for new patterns, only some bursts of keys are searched. */
     FREE_SEARCHES = 128,
     BURST = 32,

@@ -22,7 +22,7 @@
 
 enum {
     LOAN_MIN_MS = 16, /* a shorter loan is not worth asking for it */
-    LOOK_MS = 5,   /* between two checks of loans that another request has called in */
+    LOOK_MS = 5,      /* between two checks of loans that another request has called in */
 };
 
 /* ---- encoding ---- */

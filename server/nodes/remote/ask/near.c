@@ -448,7 +448,8 @@ struct slice near_find_part(struct exec *x, const struct command *c, const struc
     if (!may_use_copies(x, c, rq) || (n = near_of(w)) == NULL)
         return none;
     if (!(counts = is_counted(w, rq->argc - 1)) &&
-        !borrowed_may_have(x->server->borrowed, mark_of(store_key_in(x->store, x->db, rq->argv[1])), max_copies(w)))
+        !borrowed_may_have(x->server->borrowed, mark_of(store_key_in(x->store, x->db, rq->argv[1])),
+                           max_copies(w)))
         return none;
     read_part(&p, x, c, rq);
     if (!count_part(&p, counts))

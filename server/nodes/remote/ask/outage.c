@@ -162,7 +162,8 @@ void outage_limit_call(const struct exec *x, const struct ask *a, uint16_t node,
         ms = max_ms / 2;
     o->silence_ms = (uint32_t)ms;
     if (writes) {
-        o->silence_timeout_ms = o->silence_timeout_ms != 0 && o->silence_timeout_ms < ms ? o->silence_timeout_ms : (uint32_t)ms;
+        o->silence_timeout_ms =
+            o->silence_timeout_ms != 0 && o->silence_timeout_ms < ms ? o->silence_timeout_ms : (uint32_t)ms;
         o->writes = true;
     }
 }

@@ -61,7 +61,7 @@ struct queue {
     unsigned at, len, cap; /* of[at] is the first request, and of[len - 1] the last */
     unsigned sent;         /* how many asks have no answer yet, while `holds` is set */
     bool holds;            /* see queue_hold() */
-    bool resend_failed;   /* a request was left out even at its turn, so parts are not bundled again */
+    bool resend_failed;    /* a request was left out even at its turn, so parts are not bundled again */
     struct ask *front;     /* the replies to earlier requests that queue_hold() keeps, or NULL */
     struct step *steps;    /* in the order of the requests; owned */
     unsigned steps_len, steps_cap;

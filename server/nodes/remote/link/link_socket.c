@@ -8,7 +8,7 @@
 #include "server/nodes/remote/link/link_inside.h"
 
 enum {
-    LOOK_MS = 100,        /* a machine that lives acknowledges data within this time */
+    LOOK_MS = 100,      /* a machine that lives acknowledges data within this time */
     LOST_MIN_MS = 1000, /* a lost packet is normal, and TCP sends it again */
 };
 

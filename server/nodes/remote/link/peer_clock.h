@@ -29,7 +29,7 @@ struct peer_clock {
     uint32_t ahead; /* compared with the steady clock of this node, in milliseconds that wrap around */
     instant heard;
     uint32_t ahead_max; /* like `ahead`, but the upper limit (rule 3) */
-    instant asked;       /* when the question was sent that has shown this limit; ms 0: there is none */
+    instant asked;      /* when the question was sent that has shown this limit; ms 0: there is none */
 };
 
 /* Returns true if the clock in the next answer should be used. */

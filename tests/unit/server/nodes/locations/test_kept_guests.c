@@ -1,5 +1,5 @@
-/* test_kept_guests.c - with the option standby, a home never gives up a kept key that is away, and the joint node
- * serves such a guest only while it is the host. */
+/* test_kept_guests.c - with the option standby, a home never gives up a kept key that is away, and the joint
+ * node serves such a guest only while it is the host. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

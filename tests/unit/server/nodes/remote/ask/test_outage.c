@@ -35,7 +35,8 @@ static instant deadline_after(int64_t waited_ms)
     return (instant){NOW_MS - waited_ms + TIMEOUT_MS};
 }
 
-static struct call_options limited(const struct ask *ask, bool writes, int64_t waited_ms, uint32_t silence_timeout_ms)
+static struct call_options limited(const struct ask *ask, bool writes, int64_t waited_ms,
+                                   uint32_t silence_timeout_ms)
 {
     struct call_options o = {.silence_timeout_ms = silence_timeout_ms};
 
