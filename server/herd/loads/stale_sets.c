@@ -8,7 +8,7 @@
 enum {
     REUSES_SURE = 2,
     HERD_MIN = 3,
-    REFUSALS_MAX = 8, /* a pool shows itself within so many values */
+    REFUSALS_MIN = 8, /* a pool shows itself within so many values, or within those of the old fetches */
     DRAIN_EVERY = 4,  /* readers wait for a quiet key at most for one of so many periods */
 };
 
@@ -191,7 +191,7 @@ static bool may_be_pooled(const struct stale_guard *g, const struct fetching_by 
         return true;
     if (marks != 0)
         return !(marks & POOLS_MULTIPLEXED);
-    return g->several && g->refusals < REFUSALS_MAX &&
+    return g->several && (g->refusals < REFUSALS_MIN || g->refusals < g->old) &&
            (g->reuses == REUSES_SURE || (by->young && (g->reuses > 0 || g->old >= HERD_MIN)));
 }
 
@@ -226,7 +226,7 @@ static void note_refusal(struct stale_guard *g, const struct fetching_by *by)
     if (!g->refuses || row_age(g->drain_ms, by->now) >= by->brief.ms * DRAIN_EVERY)
         g->drain_ms = (uint32_t)by->now.ms;
     g->refuses = true;
-    if (g->refusals < REFUSALS_MAX)
+    if (g->refusals < UINT16_MAX)
         g->refusals++;
 }
 

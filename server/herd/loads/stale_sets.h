@@ -36,21 +36,20 @@
 
 /* A part of a row; see fetching_row.h for the types of clients and times. */
 struct stale_guard {
-    uint32_t first_ms;    /* the first miss since the key was quiet */
-    uint32_t took_ms;     /* how long the slowest load has taken since then; 0: no value has come */
-    uint32_t old_ms;      /* the last miss before the last delete */
-    uint32_t deleted_ms;  /* when the key was last deleted, */
-    uint32_t deleted_in;  /* in which turn of a client (see fetching_by), */
-    uint32_t deleter;     /* and by which client. Both are 0 for a drop of many keys */
-    uint32_t dropped;     /* the lower half of the number of the last drop that was looked at */
-    uint32_t drain_ms;    /* if `refuses`: when readers last began to wait for the key to become quiet */
-    uint32_t overdue_ms;  /* how long after its miss an overdue value has come; 0: none since the last miss */
-    uint32_t storer;      /* the client that sent the last value */
-    uint32_t value;       /* a hash of the last value that came while the key was mixed, */
-    uint8_t equal;        /* and how often it came in a row */
-    uint8_t reuses : 2;   /* how many misses had fetching_by.reuses */
-    uint8_t refusals : 4; /* how many values were refused because of a possible pool */
-    bool several : 1;     /* more than one connection has missed the key */
+    uint32_t first_ms;   /* the first miss since the key was quiet */
+    uint32_t took_ms;    /* how long the slowest load has taken since then; 0: no value has come */
+    uint32_t old_ms;     /* the last miss before the last delete */
+    uint32_t deleted_ms; /* when the key was last deleted, */
+    uint32_t deleted_in; /* in which turn of a client (see fetching_by), */
+    uint32_t deleter;    /* and by which client. Both are 0 for a drop of many keys */
+    uint32_t dropped;    /* the lower half of the number of the last drop that was looked at */
+    uint32_t drain_ms;   /* if `refuses`: when readers last began to wait for the key to become quiet */
+    uint32_t overdue_ms; /* how long after its miss an overdue value has come; 0: none since the last miss */
+    uint32_t storer;     /* the client that sent the last value */
+    uint32_t value;      /* a hash of the last value that came while the key was mixed, */
+    uint8_t equal;       /* and how often it came in a row */
+    uint8_t reuses : 2;  /* how many misses had fetching_by.reuses */
+    bool several : 1;    /* more than one connection has missed the key */
     bool mixed : 1;
     bool refuses : 1; /* it is mixed, and its connections prove nothing, so further values will be refused */
     bool copies : 1;  /* the fetches that were overtaken load copies */
@@ -61,6 +60,7 @@ struct stale_guard {
     bool reload_differs : 1; /* a value that was taken for a reload has changed the key */
     bool lacks_drops : 1;    /* the fetches began before this node joined, so any tag may have been dropped */
     uint16_t old;            /* how many fetches the last delete has overtaken */
+    uint16_t refusals;       /* how many values were refused because of a possible pool */
     uint16_t flushes;        /* the lower half of fetching->flushes when the row was last looked at */
     struct address_loads addresses;
 };
