@@ -4,6 +4,7 @@
 #include <arpa/inet.h>
 #include <inttypes.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -20,23 +21,26 @@ struct text {
 
 enum { ROOM_MAX = 1024 }; /* the most bytes that one call may write */
 
+static bool reserve(struct text *text, size_t bytes)
+{
+    if (!text->failed && text->cap - text->len < bytes) {
+        size_t cap = 2 * text->cap + bytes;
+        uint8_t *data = realloc(text->data, cap);
+
+        if (data != NULL)
+            *text = (struct text){.data = data, .len = text->len, .cap = cap};
+        else
+            text->failed = true;
+    }
+    return !text->failed;
+}
+
 /* Returns ROOM_MAX writable bytes. After a failure, these bytes are not part of the text. */
 static uint8_t *room(struct text *text)
 {
     static _Thread_local uint8_t nowhere[ROOM_MAX];
 
-    if (!text->failed && text->cap - text->len < ROOM_MAX) {
-        size_t cap = 2 * text->cap + 4 * ROOM_MAX;
-        uint8_t *data = realloc(text->data, cap);
-
-        if (data != NULL) {
-            text->data = data;
-            text->cap = cap;
-        } else {
-            text->failed = true;
-        }
-    }
-    return text->failed ? nowhere : text->data + text->len;
+    return reserve(text, ROOM_MAX) ? text->data + text->len : nowhere;
 }
 
 static void wrote(struct text *text, const uint8_t *end)
@@ -48,14 +52,6 @@ static void wrote(struct text *text, const uint8_t *end)
 static void add_integer(struct text *text, int64_t value)
 {
     wrote(text, resp_put_integer(room(text), value));
-}
-
-static void add_number(struct text *text, char separator, unsigned value)
-{
-    uint8_t *to = room(text);
-
-    *to++ = (uint8_t)separator;
-    wrote(text, to + u64_to_text(to, value));
 }
 
 static void add_bulk(struct text *text, const char *value)
@@ -118,12 +114,6 @@ struct runs {
     } * of;
 };
 
-static void runs_free(struct runs *runs)
-{
-    free(runs->all);
-    free(runs->of);
-}
-
 /* Returns the member to which clients should send requests, or NOBODY if none lives. A granule has no owner
  * if all members stop or have weight 0. */
 static uint16_t member_for_clients(const struct view *view, unsigned granule)
@@ -135,32 +125,27 @@ static uint16_t member_for_clients(const struct view *view, unsigned granule)
     return member;
 }
 
-static uint16_t holder_of(const struct view *view, unsigned granule)
-{
-    return view->holder[granule];
-}
-
-static bool runs_init(struct runs *runs, const struct view *view,
-                      uint16_t (*member_of)(const struct view *, unsigned granule))
+/* The caller frees both arrays, also after a failure. */
+static bool runs_init(struct runs *runs, const struct view *view, bool only_served)
 {
     size_t granules = view->rules.granules;
     unsigned slots = SLOTS / view->rules.granules;
 
     *runs = (struct runs){.all = calloc(granules, sizeof *runs->all),
                           .of = calloc(view->member_count + 1, sizeof *runs->of)};
-    if (runs->all == NULL || runs->of == NULL) {
-        runs_free(runs);
+    if (runs->all == NULL || runs->of == NULL)
         return false;
-    }
     for (size_t i = 0; i < view->member_count; i++)
         runs->of[i].names = names_of(&view->members[i]);
     for (unsigned g = 0; g < granules; g++) {
-        uint16_t last = (uint16_t)((g + 1) * slots - 1), holder = member_of(view, g);
+        uint16_t last = (uint16_t)((g + 1) * slots - 1);
+        uint16_t holder = only_served ? view->holder[g] : member_for_clients(view, g);
+        struct run *previous = runs->count > 0 ? &runs->all[runs->count - 1] : NULL;
 
         if (holder == NOBODY)
             continue;
-        if (g > 0 && member_of(view, g - 1) == holder)
-            runs->all[runs->count - 1].last = last;
+        if (previous != NULL && previous->holder == holder && previous->last + slots == last)
+            previous->last = last;
         else
             runs->all[runs->count++] = (struct run){(uint16_t)(g * slots), last, holder, NULL};
     }
@@ -248,23 +233,31 @@ static void add_shards(struct text *text, const struct view *view, const struct 
     }
 }
 
-static void add_nodes(struct text *text, const struct view *view, const struct runs *runs, uint16_t self)
+static void add_nodes(struct text *text, const struct view *view, const struct runs *runs, int proto,
+                      uint16_t self)
 {
+    struct text lines = {0};
+
     for (size_t i = 0; i < view->member_count; i++) {
         const struct view_member *m = &view->members[i];
         struct names names = runs->of[i].names;
 
-        add_format(text, "%s %s:%u@%u%s%s %smaster%s - 0 0 %" PRIu64 " %s", names.id, names.ip,
+        add_format(&lines, "%s %s:%u@%u%s%s %smaster%s - 0 0 %" PRIu64 " %s", names.id, names.ip,
                    m->client_port, m->cluster_port, m->hostname[0] != '\0' ? "," : "", m->hostname,
                    i == self ? "myself," : "", m->state == VIEW_FAILED ? ",fail" : "", view->epoch,
                    m->state == VIEW_FAILED ? "disconnected" : "connected");
         for (const struct run *run = runs->of[i].first; run != NULL; run = run->next) {
-            add_number(text, ' ', run->first);
+            add_format(&lines, " %u", run->first);
             if (run->first != run->last)
-                add_number(text, '-', run->last);
+                add_format(&lines, "-%u", run->last);
         }
-        add_format(text, "\n");
+        add_format(&lines, "\n");
     }
+    text->failed |= lines.failed;
+    if (reserve(text, RESP_VERBATIM_MAX(lines.len)))
+        wrote(text,
+              resp_put_verbatim(text->data + text->len, proto, "txt", (struct slice){lines.data, lines.len}));
+    free(lines.data);
 }
 
 static void add_memcache_nodes(struct text *text, const struct view *view)
@@ -279,124 +272,79 @@ static void add_memcache_nodes(struct text *text, const struct view *view)
         if (m->state != VIEW_ACTIVE || m->memcache_port == 0)
             continue;
         names = names_of(m);
-        add_format(text, "%s%s|%s|%u", between, m->hostname[0] != '\0' ? m->hostname : names.ip, names.ip,
-                   m->memcache_port);
+        add_format(text, "%s%s|%s|%u", between, endpoint_of(m, &names, true), names.ip, m->memcache_port);
         between = " ";
     }
     add_format(text, "\n");
 }
 
-/* ---- all of them ---- */
+/* ---- the cache of replies ---- */
 
-enum { TEXTS_MAX = 16 };
+enum { TEXTS = 2 * (DESCRIBE_MEMCACHE + 1) }; /* each kind in RESP2 and RESP3 */
 
-struct made {
-    struct description description;
-    uint8_t *texts[TEXTS_MAX];
-    unsigned count;
-    bool failed;
+struct description {
+    const struct view *view;
+    uint16_t self;
+    _Atomic(struct text *) texts[TEXTS]; /* NULL: not written yet */
 };
 
-/* Takes the text over. */
-static struct slice keep(struct made *made, struct text text)
+static void text_free(struct text *text)
 {
-    CHECK(made->count < TEXTS_MAX);
-    made->texts[made->count++] = text.data;
-    made->failed |= text.failed;
-    return (struct slice){text.data, text.len};
+    if (text != NULL)
+        free(text->data);
+    free(text);
 }
 
-/* Returns an empty text of this size, into which `part` can be copied unless one of them has failed. */
-static struct text text_around(const struct text *part, size_t size)
+static bool add_reply(struct text *text, const struct description *d, enum describe_kind kind, int proto)
 {
-    uint8_t *data = malloc(size);
+    struct runs runs = {0};
 
-    return (struct text){.data = data, .cap = size, .failed = part->failed || data == NULL};
+    if (kind == DESCRIBE_MEMCACHE)
+        add_memcache_nodes(text, d->view);
+    else if (!runs_init(&runs, d->view, kind == DESCRIBE_HOLDERS))
+        text->failed = true;
+    else if (kind == DESCRIBE_SLOTS || kind == DESCRIBE_NAMED_SLOTS)
+        add_slots(text, d->view, &runs, proto, kind == DESCRIBE_NAMED_SLOTS);
+    else if (kind == DESCRIBE_SHARDS || kind == DESCRIBE_NAMED_SHARDS)
+        add_shards(text, d->view, &runs, proto, kind == DESCRIBE_NAMED_SHARDS);
+    else
+        add_nodes(text, d->view, &runs, proto, d->self);
+    free(runs.all);
+    free(runs.of);
+    return !text->failed;
 }
 
-static bool some_have_names(const struct view *view)
+/* Threads that ask at the same time do not wait for each other. Each writes the text, and the first wins. */
+struct slice describe_reply(struct description *d, enum describe_kind kind, int proto)
 {
-    size_t i = 0;
+    _Atomic(struct text *) *cached = &d->texts[2 * kind + (proto == 3)];
+    struct text *text = atomic_load(cached), *own;
 
-    while (i < view->member_count && view->members[i].hostname[0] == '\0')
-        i++;
-    return i < view->member_count;
-}
-
-static struct describe_reply make_map(struct made *made, const struct view *view, const struct runs *runs,
-                                      __typeof__(add_slots) *add, bool named)
-{
-    struct text resp2 = {0}, resp3 = {0};
-
-    add(&resp2, view, runs, 2, named);
-    add(&resp3, view, runs, 3, named);
-    return (struct describe_reply){keep(made, resp2), keep(made, resp3)};
-}
-
-static struct describe_reply make_nodes(struct made *made, const struct view *view, const struct runs *runs,
-                                        uint16_t self)
-{
-    struct text lines = {0}, both[2];
-
-    add_nodes(&lines, view, runs, self);
-    for (int i = 0; i < 2; i++) {
-        both[i] = text_around(&lines, RESP_VERBATIM_MAX(lines.len));
-        if (!both[i].failed)
-            wrote(&both[i],
-                  resp_put_verbatim(both[i].data, 2 + i, "txt", (struct slice){lines.data, lines.len}));
+    if (text == NULL && (own = calloc(1, sizeof *own)) != NULL) {
+        if (add_reply(own, d, kind, proto == 3 ? 3 : 2) && atomic_compare_exchange_strong(cached, &text, own))
+            text = own;
+        else
+            text_free(own);
     }
-    free(lines.data);
-    return (struct describe_reply){keep(made, both[0]), keep(made, both[1])};
+    return text != NULL ? (struct slice){text->data, text->len} : slice_of("");
 }
 
-static bool made_all(struct made *made, const struct view *view, uint16_t self)
+struct description *describe_new(const struct view *view, uint16_t self)
 {
-    struct description *d = &made->description;
-    struct text list = {0}, config;
-    struct runs runs;
+    struct description *d = malloc(sizeof *d);
 
-    if (!runs_init(&runs, view, member_for_clients))
-        return false;
-    d->slots = make_map(made, view, &runs, add_slots, false);
-    d->shards = make_map(made, view, &runs, add_shards, false);
-    d->named_slots = some_have_names(view) ? make_map(made, view, &runs, add_slots, true) : d->slots;
-    d->named_shards = some_have_names(view) ? make_map(made, view, &runs, add_shards, true) : d->shards;
-    d->nodes = make_nodes(made, view, &runs, self);
-    runs_free(&runs);
-    if (!runs_init(&runs, view, holder_of))
-        return false;
-    d->holders = make_nodes(made, view, &runs, self);
-    runs_free(&runs);
-    add_memcache_nodes(&list, view);
-    config = text_around(&list, list.len + ROOM_MAX);
-    if (!config.failed)
-        config.len =
-            (size_t)snprintf((char *)config.data, config.cap, "CONFIG cluster 0 %zu\r\n%.*s\r\nEND\r\n",
-                             list.len, (int)list.len, (const char *)list.data);
-    d->memcache_nodes = keep(made, list);
-    d->memcache_config = keep(made, config);
-    return !made->failed;
+    if (d != NULL)
+        *d = (struct description){.view = view_pin(view), .self = self};
+    return d;
 }
 
-const struct description *describe_new(const struct view *view, uint16_t self)
+void describe_free(struct description **d)
 {
-    struct made *made = calloc(1, sizeof *made);
-    const struct description *description = made != NULL ? &made->description : NULL;
-
-    if (made != NULL && !made_all(made, view, self))
-        describe_free(&description);
-    return description;
-}
-
-void describe_free(const struct description **description)
-{
-    /* The description is the first member of struct made. */
-    struct made *made = (struct made *)(uintptr_t)*description;
-
-    *description = NULL;
-    if (made == NULL)
+    if (*d == NULL)
         return;
-    for (unsigned i = 0; i < made->count; i++)
-        free(made->texts[i]);
-    free(made);
+    for (unsigned i = 0; i < TEXTS; i++)
+        text_free((*d)->texts[i]);
+    view_unpin(&(*d)->view);
+    free(*d);
+    *d = NULL;
 }

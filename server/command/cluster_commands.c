@@ -36,10 +36,11 @@ static const struct routes *several(struct exec *x)
     return routes_of_several(r) ? r : NULL;
 }
 
-static void describe(struct exec *x, const struct describe_reply *reply)
+static void describe(struct exec *x, const struct routes *r, enum describe_kind kind)
 {
-    struct slice bytes = x->session->resp == 3 ? reply->resp3 : reply->resp2;
+    struct slice bytes = describe_reply(r->description, kind, x->session->resp);
 
+    x->out->failed |= bytes.len == 0;
     reply_raw(x, bytes.data, bytes.len);
 }
 
@@ -176,7 +177,7 @@ static void cluster_slots(struct exec *x, struct request *rq)
     if (!may_know(x, may_find_cluster(x)))
         return;
     if (r != NULL)
-        describe(x, options_prefer_names(x->options) ? &r->description->named_slots : &r->description->slots);
+        describe(x, r, options_prefer_names(x->options) ? DESCRIBE_NAMED_SLOTS : DESCRIBE_SLOTS);
     else if (may_claim_all(x))
         slots_of_one(x);
 }
@@ -189,8 +190,7 @@ static void cluster_shards(struct exec *x, struct request *rq)
     if (!may_know(x, may_find_cluster(x)))
         return;
     if (r != NULL)
-        describe(x,
-                 options_prefer_names(x->options) ? &r->description->named_shards : &r->description->shards);
+        describe(x, r, options_prefer_names(x->options) ? DESCRIBE_NAMED_SHARDS : DESCRIBE_SHARDS);
     else if (may_claim_all(x))
         shards_of_one(x);
 }
@@ -203,7 +203,7 @@ static void cluster_nodes(struct exec *x, struct request *rq)
     if (!may_know(x, may_list_nodes(x)))
         return;
     if (r != NULL)
-        describe(x, &r->description->nodes);
+        describe(x, r, DESCRIBE_NODES);
     else
         nodes_of_one(x);
 }
@@ -215,7 +215,7 @@ static void cluster_holders(struct exec *x, struct request *rq)
 
     (void)rq;
     if (r != NULL)
-        describe(x, &r->description->holders);
+        describe(x, r, DESCRIBE_HOLDERS);
     else
         nodes_of_one(x);
 }

@@ -272,9 +272,12 @@ struct slice memcache_nodes(struct exec *x, char room[MEMCACHE_NODE_ROOM])
     uint64_t version = r != NULL ? r->view->epoch : (uint64_t)x->server->started.ms / 1000;
     int len;
 
-    if (routes_of_several(r))
-        return r->description->memcache_nodes;
+    if (routes_of_several(r)) {
+        struct slice nodes = describe_reply(r->description, DESCRIBE_MEMCACHE, 2);
 
+        x->out->failed |= nodes.len == 0;
+        return nodes;
+    }
     reached_at(x->session, ip);
     pthread_mutex_lock(&x->server->options_lock);
     snprintf(host, sizeof host, "%s", x->options->announce_host);

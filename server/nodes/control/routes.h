@@ -28,7 +28,7 @@ struct routes {
     uint16_t self;           /* index in view->members */
     bool all_slots;          /* this node serves all slots. For keys, ask routes_all_here() */
     bool pulls;              /* at least one granule has a source */
-    const struct description *description;
+    struct description *description;
     unsigned slot_bits; /* a granule has 2^slot_bits slots */
     /* For each granule: an index in view->members, ROUTE_HERE or ROUTE_NOBODY. Each request reads this, and a
      * table for each slot would not stay in the processor's cache. */

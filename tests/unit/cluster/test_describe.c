@@ -52,6 +52,11 @@ static void says(struct slice got, const char *want)
     assert_string_equal(text, want);
 }
 
+static void contains(struct slice got, const char *part)
+{
+    assert_non_null(memmem(got.data, got.len, part, strlen(part)));
+}
+
 #define ID_AA "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
 #define ID_1B "1b1b1b1b1b1b1b1b1b1b1b1b1b1b1b1b1b1b1b1b"
 
@@ -59,26 +64,27 @@ static void a_single_node_has_all_slots(void **state)
 {
     struct view_member m = member_of(0xaa, 7000);
     const struct view *view = view_of(&m, 1);
-    const struct description *d = describe_new(view, 0);
+    struct description *d = describe_new(view, 0);
 
     (void)state;
     assert_non_null(d);
     view_unpin(&view); /* the description must stay valid without the view */
-    says(d->slots.resp2,
+    says(describe_reply(d, DESCRIBE_SLOTS, 2),
          "*1\r\n*3\r\n:0\r\n:16383\r\n*4\r\n$9\r\n127.0.0.1\r\n:7001\r\n$40\r\n" ID_AA "\r\n*0\r\n");
-    says(d->slots.resp3,
+    says(describe_reply(d, DESCRIBE_SLOTS, 3),
          "*1\r\n*3\r\n:0\r\n:16383\r\n*4\r\n$9\r\n127.0.0.1\r\n:7001\r\n$40\r\n" ID_AA "\r\n%0\r\n");
-    says(d->shards.resp2,
+    says(describe_reply(d, DESCRIBE_SHARDS, 2),
          "*1\r\n*4\r\n$5\r\nslots\r\n*2\r\n:0\r\n:16383\r\n$5\r\nnodes\r\n*1\r\n*14\r\n$2\r\nid\r\n$"
          "40\r\n" ID_AA
          "\r\n$4\r\nport\r\n:7001\r\n$2\r\nip\r\n$9\r\n127.0.0.1\r\n$8\r\nendpoint\r\n$9\r\n127.0.0.1\r\n"
          "$4\r\nrole\r\n$6\r\nmaster\r\n$18\r\nreplication-offset\r\n:0\r\n$6\r\nhealth\r\n$6\r\nonline\r\n");
-    says(d->nodes.resp2,
+    says(describe_reply(d, DESCRIBE_NODES, 2),
          "$102\r\n" ID_AA " 127.0.0.1:7001@7002 myself,master - 0 0 12 connected 0-16383\n\r\n");
-    says(d->nodes.resp3,
+    says(describe_reply(d, DESCRIBE_NODES, 3),
          "=106\r\ntxt:" ID_AA " 127.0.0.1:7001@7002 myself,master - 0 0 12 connected 0-16383\n\r\n");
-    says(d->memcache_nodes, "12\n127.0.0.1|127.0.0.1|7003\n");
-    says(d->memcache_config, "CONFIG cluster 0 28\r\n12\n127.0.0.1|127.0.0.1|7003\n\r\nEND\r\n");
+    says(describe_reply(d, DESCRIBE_MEMCACHE, 2), "12\n127.0.0.1|127.0.0.1|7003\n");
+    /* A reply is written only once. */
+    assert_ptr_equal(describe_reply(d, DESCRIBE_SLOTS, 2).data, describe_reply(d, DESCRIBE_SLOTS, 2).data);
     describe_free(&d);
     assert_null(d);
     describe_free(&d);
@@ -101,7 +107,7 @@ static void replies_contain_states_and_names(void **state)
     struct view_member members[4] = {member_of(0x1b, 7000), member_of(0x2c, 7100), member_of(0x3d, 7200),
                                      member_of(0xaa, 7300)};
     const struct view *view;
-    const struct description *d;
+    struct description *d;
 
     (void)state;
     members[0].hostname = "cache-a.example";
@@ -114,26 +120,28 @@ static void replies_contain_states_and_names(void **state)
     view = view_of(members, 4);
     d = describe_new(view, NOBODY);
     assert_non_null(d);
-    says(d->slots.resp2, "*1\r\n*3\r\n:0\r\n:16383\r\n*4\r\n$7\r\nfd00::1\r\n:7001\r\n$40\r\n" ID_1B
-                         "\r\n*2\r\n$8\r\nhostname\r\n$15\r\ncache-a.example\r\n");
-    says(d->named_slots.resp2, "*1\r\n*3\r\n:0\r\n:16383\r\n*4\r\n$15\r\ncache-a.example\r\n:7001\r\n"
-                               "$40\r\n" ID_1B "\r\n*2\r\n$2\r\nip\r\n$7\r\nfd00::1\r\n");
-    says(d->nodes.resp2,
+    says(describe_reply(d, DESCRIBE_SLOTS, 2),
+         "*1\r\n*3\r\n:0\r\n:16383\r\n*4\r\n$7\r\nfd00::1\r\n:7001\r\n$40\r\n" ID_1B
+         "\r\n*2\r\n$8\r\nhostname\r\n$15\r\ncache-a.example\r\n");
+    says(describe_reply(d, DESCRIBE_NAMED_SLOTS, 2),
+         "*1\r\n*3\r\n:0\r\n:16383\r\n*4\r\n$15\r\ncache-a.example\r\n:7001\r\n"
+         "$40\r\n" ID_1B "\r\n*2\r\n$2\r\nip\r\n$7\r\nfd00::1\r\n");
+    says(describe_reply(d, DESCRIBE_NODES, 2),
          "$378\r\n" ID_1B " fd00::1:7001@7002,cache-a.example master - 0 0 12 connected 0-16383\n"
          "2c2c2c2c2c2c2c2c2c2c2c2c2c2c2c2c2c2c2c2c 127.0.0.1:7101@7102 master - 0 0 12 connected\n"
          "3d3d3d3d3d3d3d3d3d3d3d3d3d3d3d3d3d3d3d3d 127.0.0.1:7201@7202 master,fail - 0 0 12 "
          "disconnected\n" ID_AA " 127.0.0.1:7301@7302 master - 0 0 12 connected\n\r\n");
-    says(d->memcache_nodes, "12\ncache-a.example|fd00::1|7003\n");
+    says(describe_reply(d, DESCRIBE_MEMCACHE, 2), "12\ncache-a.example|fd00::1|7003\n");
     describe_free(&d);
     view_unpin(&view);
 
     view = view_of(NULL, 0);
     d = describe_new(view, NOBODY);
     assert_non_null(d);
-    says(d->slots.resp3, "*0\r\n");
-    says(d->shards.resp3, "*0\r\n");
-    says(d->nodes.resp2, "$0\r\n\r\n");
-    says(d->memcache_config, "CONFIG cluster 0 4\r\n12\n\n\r\nEND\r\n");
+    says(describe_reply(d, DESCRIBE_SLOTS, 3), "*0\r\n");
+    says(describe_reply(d, DESCRIBE_SHARDS, 3), "*0\r\n");
+    says(describe_reply(d, DESCRIBE_NODES, 2), "$0\r\n\r\n");
+    says(describe_reply(d, DESCRIBE_MEMCACHE, 2), "12\n\n");
     describe_free(&d);
     view_unpin(&view);
 }
@@ -155,17 +163,17 @@ static void slots_without_a_holder_have_a_living_node(void **state)
     /* The second member is the owner. Then there is none, and the first one has failed. */
     for (int has_owner = 1; has_owner >= 0; has_owner--) {
         const struct view *view;
-        const struct description *d;
+        struct description *d;
 
         members[0].state = has_owner ? VIEW_LEAVING : VIEW_FAILED;
         members[1].state = has_owner ? VIEW_ACTIVE : VIEW_LEAVING;
         view = view_new(&parts, &fault);
         assert_non_null(d = describe_new(view, 1));
-        says(d->slots.resp2,
+        says(describe_reply(d, DESCRIBE_SLOTS, 2),
              "*1\r\n*3\r\n:0\r\n:16383\r\n*4\r\n$9\r\n127.0.0.1\r\n:7301\r\n$40\r\n" ID_AA "\r\n*0\r\n");
-        assert_non_null(memmem(d->shards.resp2.data, d->shards.resp2.len, "*2\r\n:0\r\n:16383\r\n", 16));
-        assert_non_null(memmem(d->nodes.resp2.data, d->nodes.resp2.len, " 0-16383\n", 9));
-        assert_non_null(memmem(d->holders.resp2.data, d->holders.resp2.len, "connected 8192-16383\n", 21));
+        contains(describe_reply(d, DESCRIBE_SHARDS, 2), "*2\r\n:0\r\n:16383\r\n");
+        contains(describe_reply(d, DESCRIBE_NODES, 2), " 0-16383\n");
+        contains(describe_reply(d, DESCRIBE_HOLDERS, 2), "connected 8192-16383\n");
         describe_free(&d);
         view_unpin(&view);
     }
@@ -176,7 +184,8 @@ static void all_slots_are_listed(void **state)
 {
     static struct view_member members[100];
     const struct view *view;
-    const struct description *d;
+    struct description *d;
+    struct slice slots;
     char *text, *line, *rest = NULL;
     unsigned next = 0, first = 0;
 
@@ -186,8 +195,8 @@ static void all_slots_are_listed(void **state)
     view = view_of(members, 100);
     d = describe_new(view, 3);
     assert_non_null(d);
-    text = calloc(1, d->slots.resp2.len + 1);
-    memcpy(text, d->slots.resp2.data, d->slots.resp2.len);
+    slots = describe_reply(d, DESCRIBE_SLOTS, 2);
+    text = strndup((const char *)slots.data, slots.len);
     line = strtok_r(text, "\r\n", &rest);
     for (int field = 0; (line = strtok_r(NULL, "\r\n", &rest)) != NULL;) {
         if (strcmp(line, "*3") == 0) {
@@ -371,23 +380,23 @@ static char theirs[REPLY_MAX], ours[REPLY_MAX], theirs_plain[REPLY_MAX], ours_pl
 
 /* Returns true if node 0 of the real cluster gives the same answers, apart from the order of the nodes.
  * Otherwise, `theirs` and `ours` contain the two answers that differ. */
-static bool agrees(const struct description *d)
+static bool agrees(struct description *d)
 {
     for (int proto = 2; proto <= 3; proto++) {
         bool old = proto == 2;
 
         ask(0, proto, "CLUSTER SLOTS", theirs);
-        text_of(old ? d->slots.resp2 : d->slots.resp3, ours);
+        text_of(describe_reply(d, DESCRIBE_SLOTS, proto), ours);
         if (strcmp(theirs, ours) != 0)
             return false;
         ask(0, proto, "CLUSTER SHARDS", theirs);
-        text_of(old ? d->shards.resp2 : d->shards.resp3, ours);
+        text_of(describe_reply(d, DESCRIBE_SHARDS, proto), ours);
         sort_parts(theirs, old ? "*4\r\n$5\r\nslots" : "%2\r\n$5\r\nslots");
         sort_parts(ours, old ? "*4\r\n$5\r\nslots" : "%2\r\n$5\r\nslots");
         if (strcmp(theirs, ours) != 0)
             return false;
         ask(0, proto, "CLUSTER NODES", theirs);
-        text_of(old ? d->nodes.resp2 : d->nodes.resp3, ours);
+        text_of(describe_reply(d, DESCRIBE_NODES, proto), ours);
         plain_nodes(theirs, theirs_plain);
         plain_nodes(ours, ours_plain);
         if (theirs[0] != ours[0] || strcmp(theirs_plain, ours_plain) != 0) {
@@ -402,7 +411,7 @@ static bool agrees(const struct description *d)
 /* Repeats the comparison for a while, because news needs some time to reach all nodes of a real cluster. */
 static void agree_soon(const struct view *view, const struct node_id *self)
 {
-    const struct description *d = describe_new(view, view_find(view, self));
+    struct description *d = describe_new(view, view_find(view, self));
     struct timespec nap = {.tv_nsec = 200 * 1000 * 1000};
     int tries = 150;
     bool agreed;
