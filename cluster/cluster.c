@@ -154,11 +154,6 @@ static struct view_member member_of(const struct record *r)
     return m;
 }
 
-static int by_id(const void *a, const void *b)
-{
-    return node_id_compare(&((const struct view_member *)a)->id, &((const struct view_member *)b)->id);
-}
-
 /* Collects the living members, sorted by id. Returns false if memory is short. */
 static bool gather_members(struct cluster *c, size_t *count)
 {
@@ -178,7 +173,7 @@ static bool gather_members(struct cluster *c, size_t *count)
         CHECK(*count < c->parts_room);
         c->parts[(*count)++] = member_of(r);
     }
-    qsort(c->parts, *count, sizeof *c->parts, by_id);
+    qsort(c->parts, *count, sizeof *c->parts, view_member_compare);
     return true;
 }
 
@@ -186,7 +181,8 @@ static bool gather_members(struct cluster *c, size_t *count)
  * in it. */
 static const struct view *view_with(struct cluster *c, uint64_t epoch)
 {
-    struct view_parts parts = {.epoch = epoch, .rules = c->options.rules, .holders = c->holders};
+    struct view_parts parts = {
+        .epoch = epoch, .rules = c->options.rules, .holders = c->holders, .previous = c->state.view};
     const struct view *view;
     enum view_fault fault;
 
@@ -201,7 +197,7 @@ static const struct view *view_with(struct cluster *c, uint64_t epoch)
 
         if (held->version > 0 && cluster_life(c, &held->holder) == HOLDER_LIVES &&
             (!node_id_equals(&held->holder.id, &c->self) || leases_allow(c, g)))
-            m = bsearch(&key, c->parts, parts.member_count, sizeof key, by_id);
+            m = bsearch(&key, c->parts, parts.member_count, sizeof key, view_member_compare);
         c->holders[g] = m != NULL ? (uint16_t)(m - c->parts) : NOBODY;
     }
     view = view_new(&parts, &fault);

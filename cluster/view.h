@@ -46,9 +46,8 @@ struct view {
     const struct view_member *members;
     /* For each granule: the index of a member, or NOBODY. */
     const uint16_t *owner, *holder;
-    size_t moving;               /* number of granules whose holder is not their owner */
-    uint64_t hash;               /* of everything in the view except the epoch */
-    uint16_t slot_holder[SLOTS]; /* the same as `holder`, but for each slot */
+    size_t moving; /* number of granules whose holder is not their owner */
+    uint64_t hash; /* of everything in the view except the epoch */
 };
 
 enum view_fault {
@@ -69,6 +68,7 @@ struct view_parts {
     size_t member_count;
     /* For each granule: an index in `members`, or NOBODY. NULL: each owner holds its granules. */
     const uint16_t *holders;
+    const struct view *previous; /* may be NULL; its owners are reused if they are still right */
 };
 
 /* Returns a view with one pin, which belongs to the caller. If the parts are invalid or memory is short,
@@ -78,6 +78,8 @@ const struct view *view_new(const struct view_parts *parts, enum view_fault *fau
 const struct view *view_pin(const struct view *view);
 void view_unpin(const struct view **view);
 
+/* Compares the ids of two members, for qsort() and bsearch(). */
+int view_member_compare(const void *a, const void *b);
 /* Returns the index of a member, or NOBODY if it is not in the view. */
 uint16_t view_find(const struct view *view, const struct node_id *id);
 /* Returns true if this member has not failed. For NOBODY, returns false. */

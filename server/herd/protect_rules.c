@@ -91,8 +91,8 @@ static void share_limits(struct server *server, const struct herd_rules *rules)
     unsigned before = 0, with = routes == NULL ? SLOTS : 0;
 
     for (unsigned i = 0; routes != NULL && routes->self != NOBODY && i < SLOTS; i++) {
-        before += routes->view->slot_holder[i] < routes->self;
-        with += routes->view->slot_holder[i] <= routes->self;
+        before += routes->view->holder[routes_granule(routes, i)] < routes->self;
+        with += routes->view->holder[routes_granule(routes, i)] <= routes->self;
     }
     routes_unpin(&routes);
     for (unsigned i = 0; i < rules->len; i++) {

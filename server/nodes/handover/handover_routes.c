@@ -244,7 +244,7 @@ static void note_lost(struct server *server, const struct routes *before, const 
         if (m == before->self || !view_lives(before->view, m) || !has_failed(member, now->view))
             continue;
         for (unsigned slot = 0; slot < SLOTS; slot++)
-            some |= slots[slot] = before->view->slot_holder[slot] == m ||
+            some |= slots[slot] = before->view->holder[routes_granule(before, slot)] == m ||
                                   was_pulling(server->handover, before, routes_granule(before, slot), m);
         routes_address(member, address);
         if (some)

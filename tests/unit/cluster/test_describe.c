@@ -210,7 +210,9 @@ static void all_slots_are_listed(void **state)
             field = 3;
         } else if (line[0] == ':' && field == 3) {
             for (unsigned slot = first; slot < next; slot++)
-                assert_int_equal(view->members[view->slot_holder[slot]].client_port, atoi(line + 1));
+                assert_int_equal(
+                    view->members[view->holder[granule_of_slot(slot, view->rules.granules)]].client_port,
+                    atoi(line + 1));
         }
     }
     assert_int_equal(next, SLOTS);

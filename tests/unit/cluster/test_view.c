@@ -68,7 +68,7 @@ static unsigned slots_of(const struct view *view, uint16_t member)
     unsigned count = 0;
 
     for (unsigned slot = 0; slot < SLOTS; slot++)
-        count += view->slot_holder[slot] == member;
+        count += view->holder[granule_of_slot(slot, view->rules.granules)] == member;
     return count;
 }
 
@@ -103,7 +103,7 @@ static void members_are_sorted_and_copied(void **state)
     }
     members[0].id.bytes[7] ^= 1;
     assert_int_equal(view_find(view, &members[0].id), NOBODY);
-    assert_memory_equal(view->slot_holder, reversed->slot_holder, sizeof view->slot_holder);
+    assert_memory_equal(view->holder, reversed->holder, view->rules.granules * sizeof *view->holder);
     view_unpin(&view);
     view_unpin(&reversed);
     assert_null(view);

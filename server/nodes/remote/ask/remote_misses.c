@@ -116,7 +116,7 @@ bool remote_misses_may_block_itself(struct exec *x, struct slice key)
 void remote_misses_add(struct exec *x, struct slice key, const struct ask *part)
 {
     const struct routes *r = x->worker->routes.routes;
-    uint16_t holder = r->view->slot_holder[slot_of_key(key)];
+    uint16_t holder = r->view->holder[routes_granule(r, slot_of_key(key))];
     struct miss miss = {.key = store_key_in(x->store, x->db, key).hash,
                         .client = places_owner(x),
                         .at = x->steady,
