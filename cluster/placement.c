@@ -77,11 +77,10 @@ struct holding {
 };
 
 struct matching {
-    unsigned granules;
+    uint64_t weight; /* of all nodes */
     size_t places_count;
     struct place *places;
     struct holding *holdings;
-    uint16_t *waiting; /* a stack of the granules that have no node yet */
 };
 
 static bool dearer(const struct holding *a, const struct holding *b)
@@ -94,7 +93,7 @@ static bool wants(const struct place *place, uint64_t cost, unsigned granule)
 {
     struct holding one = {cost, (uint16_t)granule};
 
-    return place->taken < place->quota || (place->quota > 0 && dearer(&place->held[0], &one));
+    return place->taken < place->quota || dearer(&place->held[0], &one);
 }
 
 static void heap_down(struct holding *heap, size_t count)
@@ -181,17 +180,6 @@ static uint16_t settle(struct matching *m, uint16_t granule, uint16_t *result)
     return place != NULL ? place_take(place, cost, granule) : NOBODY;
 }
 
-static void match(struct matching *m, uint16_t *result)
-{
-    size_t waiting = m->granules;
-
-    while (waiting > 0) {
-        uint16_t lost = settle(m, m->waiting[--waiting], result);
-        if (lost != NOBODY)
-            m->waiting[waiting++] = lost;
-    }
-}
-
 /* ---- from the nodes of the caller to places, and back ---- */
 
 static int by_id(const void *a, const void *b)
@@ -201,27 +189,17 @@ static int by_id(const void *a, const void *b)
     return node_id_compare(&x->id, &y->id);
 }
 
-static void matching_free(struct matching *m)
-{
-    free(m->places);
-    free(m->holdings);
-    free(m->waiting);
-}
-
 static bool matching_init(struct matching *m, const struct placement_node *nodes, size_t count,
                           struct placement_rules rules)
 {
     CHECK(placement_rules_valid(rules) && count <= PLACEMENT_NODES_MAX);
-    *m = (struct matching){.granules = rules.granules};
     m->places = calloc(count > 0 ? count : 1, sizeof *m->places);
-    m->waiting = calloc(rules.granules, sizeof *m->waiting);
-    if (m->places == NULL || m->waiting == NULL) {
-        matching_free(m);
+    if (m->places == NULL)
         return false;
-    }
     for (size_t i = 0; i < count; i++) {
         if (nodes[i].weight == 0)
             continue;
+        m->weight += nodes[i].weight;
         m->places[m->places_count++] = (struct place){.id = nodes[i].id,
                                                       .key = placement_node_key(&nodes[i].id),
                                                       .node = (uint16_t)i,
@@ -231,21 +209,19 @@ static bool matching_init(struct matching *m, const struct placement_node *nodes
     qsort(m->places, m->places_count, sizeof *m->places, by_id);
     for (size_t i = 1; i < m->places_count; i++)
         CHECK(by_id(&m->places[i - 1], &m->places[i]) < 0);
-    for (unsigned g = 0; g < rules.granules; g++)
-        m->waiting[g] = (uint16_t)g;
     return true;
 }
 
-/* Allocates memory for the granules that the quotas allow. */
-static bool matching_place(struct matching *m)
+/* Computes the quotas, and allocates memory for that many granules. They are rounded up, so none is 0. */
+static bool matching_place(struct matching *m, struct placement_rules rules)
 {
     size_t all = 0;
 
     for (size_t i = 0; i < m->places_count; i++) {
-        if (m->places[i].quota > m->granules)
-            m->places[i].quota = m->granules;
-        if (m->places[i].quota == 0)
-            m->places[i].dearest = 0;
+        uint64_t share = (uint64_t)(1000 + rules.headroom) * rules.granules * m->places[i].weight;
+        uint64_t quota = (share - 1) / (1000 * m->weight) + 1;
+
+        m->places[i].quota = quota < rules.granules ? (uint32_t)quota : rules.granules;
         all += m->places[i].quota;
     }
     m->holdings = calloc(all > 0 ? all : 1, sizeof *m->holdings);
@@ -259,36 +235,17 @@ static bool matching_place(struct matching *m)
     return true;
 }
 
-static uint64_t divide_up(uint64_t a, uint64_t b)
-{
-    return a / b + (a % b != 0);
-}
-
-static uint64_t weight_of_all(const struct matching *m)
-{
-    uint64_t all = 0;
-
-    for (size_t i = 0; i < m->places_count; i++)
-        all += m->places[i].weight;
-    return all;
-}
-
 bool placement_owners(const struct placement_node *nodes, size_t count, struct placement_rules rules,
                       uint16_t *owners)
 {
-    struct matching m;
-    uint64_t all;
-    bool ok;
+    struct matching m = {0};
+    bool ok = matching_init(&m, nodes, count, rules) && matching_place(&m, rules);
 
-    if (!matching_init(&m, nodes, count, rules))
-        return false;
-    all = weight_of_all(&m);
-    for (size_t i = 0; i < m.places_count; i++)
-        m.places[i].quota = (uint32_t)divide_up(
-            (uint64_t)(1000 + rules.headroom) * rules.granules * m.places[i].weight, 1000 * all);
-    ok = matching_place(&m);
-    if (ok)
-        match(&m, owners);
-    matching_free(&m);
+    for (unsigned g = 0; ok && g < rules.granules; g++) {
+        for (uint16_t waiting = (uint16_t)g; waiting != NOBODY;)
+            waiting = settle(&m, waiting, owners);
+    }
+    free(m.places);
+    free(m.holdings);
     return ok;
 }
