@@ -92,7 +92,7 @@ static void write_nonce(const uint8_t *header, uint8_t nonce[NONCE])
 }
 
 /* Encrypts a packet. The header, and on a stream also its position, are authenticated with it. */
-static size_t seal(struct frames *f, struct frame_stream *s, struct slice content, uint8_t *out)
+size_t frame_seal_on(struct frames *f, struct frame_stream *s, struct slice content, uint8_t *out)
 {
     uint8_t along[ALONG], nonce[NONCE];
     unsigned long long sealed;
@@ -180,7 +180,7 @@ static bool is_fresh(struct sender *s, uint64_t counter)
 
 size_t frame_seal(struct frames *f, struct slice content, uint8_t *out)
 {
-    return seal(f, NULL, content, out);
+    return frame_seal_on(f, NULL, content, out);
 }
 
 enum frame_verdict frame_open(struct frames *f, struct slice frame, uint8_t *out, size_t *len,
@@ -198,11 +198,6 @@ enum frame_verdict frame_open(struct frames *f, struct slice frame, uint8_t *out
 void frame_challenge(uint8_t challenge[CHALLENGE_BYTES])
 {
     randombytes_buf(challenge, CHALLENGE_BYTES);
-}
-
-size_t frame_seal_on(struct frames *f, struct frame_stream *s, struct slice content, uint8_t *out)
-{
-    return seal(f, s, content, out);
 }
 
 enum frame_verdict frame_open_on(struct frames *f, struct frame_stream *s, struct slice frame, uint8_t *out,

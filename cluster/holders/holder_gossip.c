@@ -105,7 +105,7 @@ static bool send_message(struct cluster *c, uint64_t stream, struct holder_write
  * comparison. */
 static void send_entries(struct cluster *c, uint64_t stream, uint16_t buckets, unsigned flags)
 {
-    unsigned granules = holders_granules(c->table);
+    unsigned granules = granules_of(c);
     uint8_t room[STREAM_MESSAGE_MAX];
     struct holder_writer w;
 
@@ -241,7 +241,7 @@ static int ascending(const void *a, const void *b)
 static unsigned news_packet(struct cluster *c, unsigned max, unsigned rounds, struct holder_writer *w,
                             uint8_t *room)
 {
-    unsigned granules = holders_granules(c->table), count = 0;
+    unsigned granules = granules_of(c), count = 0;
     uint16_t chosen[NEWS_ENTRIES_MAX] = {0};
 
     holder_write_entries(w, room, DATAGRAM_MAX, granules, 0);
@@ -409,7 +409,7 @@ static void digest_decide(struct cluster *c, int64_t now)
     c->counters.table_digests++;
     holders_digest(c->table, ours);
     c->out.send_datagram(c->out.ctx, &r->address,
-                         holder_write_digest(room, sizeof room, holders_granules(c->table), ours));
+                         holder_write_digest(room, sizeof room, granules_of(c), ours));
 }
 
 /* Called if a node has come back. After a partition, the tables of both sides are different, so they are

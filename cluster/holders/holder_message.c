@@ -22,8 +22,8 @@ enum {
 static void put(struct holder_writer *w, uint64_t value, unsigned bytes)
 {
     CHECK(bytes <= w->room - w->len);
-    while (bytes-- > 0)
-        w->bytes[w->len++] = (uint8_t)(value >> 8 * bytes);
+    big_endian_put(w->bytes + w->len, value, bytes);
+    w->len += bytes;
 }
 
 static void begin(struct holder_writer *w, uint8_t *room, size_t size, enum holder_message_type type,
@@ -85,8 +85,7 @@ struct slice holder_write_end(struct holder_writer *w, unsigned flags)
 {
     if (w->bytes[1] == HOLDER_ENTRIES) {
         w->bytes[AT_FLAGS] = (uint8_t)flags;
-        w->bytes[AT_COUNT] = (uint8_t)(w->count >> 8);
-        w->bytes[AT_COUNT + 1] = (uint8_t)w->count;
+        big_endian_put(w->bytes + AT_COUNT, w->count, 2);
     }
     for (unsigned i = 0; i < w->holder_count; i++) {
         CHECK(w->room - w->len >= HOLDER);

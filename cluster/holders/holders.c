@@ -33,11 +33,6 @@ void holders_free(struct holders **h)
     *h = NULL;
 }
 
-unsigned holders_granules(const struct holders *h)
-{
-    return h->granules;
-}
-
 const struct held *holders_at(const struct holders *h, unsigned granule)
 {
     CHECK(granule < h->granules);

@@ -36,18 +36,12 @@ bool hostname_valid(const char *hostname)
 
 /* ---- writing ---------------------------------------------------------- */
 
-static uint8_t *put_bytes(uint8_t *to, const void *from, size_t len)
-{
-    memcpy(to, from, len);
-    return to + len;
-}
-
 static uint8_t *put_address(uint8_t *to, const struct address *address)
 {
     bool v4 = address_is_v4(address);
 
     *to++ = v4 ? 4 : 6;
-    to = v4 ? put_bytes(to, address->ip + 12, 4) : put_bytes(to, address->ip, 16);
+    to = v4 ? mempcpy(to, address->ip + 12, 4) : mempcpy(to, address->ip, 16);
     return big_endian_put(to, address->port, 2);
 }
 
@@ -56,7 +50,7 @@ static uint8_t *put_text(uint8_t *to, const char *text)
     size_t len = strlen(text);
 
     *to++ = (uint8_t)len;
-    return put_bytes(to, text, len);
+    return mempcpy(to, text, len);
 }
 
 static uint8_t *put_services(uint8_t *to, const struct services *s)
@@ -71,7 +65,7 @@ static uint8_t *put_services(uint8_t *to, const struct services *s)
 static uint8_t *put_record(uint8_t *to, const struct record *r, const struct accusation *a)
 {
 
-    to = put_bytes(to, r->id.bytes, sizeof r->id.bytes);
+    to = mempcpy(to, r->id.bytes, sizeof r->id.bytes);
     to = big_endian_put(to, r->incarnation, 8);
     *to++ = r->state;
     *to++ = r->probation;
@@ -100,15 +94,15 @@ static uint8_t *put_message(uint8_t *to, const struct message *m)
     *to++ = (uint8_t)m->type;
     switch (m->type) {
     case MESSAGE_PING:
-        to = put_bytes(big_endian_put(to, m->seq, 4), m->target.bytes, sizeof m->target.bytes);
+        to = mempcpy(big_endian_put(to, m->seq, 4), m->target.bytes, sizeof m->target.bytes);
         return big_endian_put(put_vitals(to, &m->vitals), m->time_us, 8);
     case MESSAGE_ACK: return put_vitals(big_endian_put(to, m->seq, 4), &m->vitals);
     case MESSAGE_NACK: return big_endian_put(to, m->seq, 4);
     case MESSAGE_RELAY:
-        to = put_bytes(big_endian_put(to, m->seq, 4), m->target.bytes, sizeof m->target.bytes);
+        to = mempcpy(big_endian_put(to, m->seq, 4), m->target.bytes, sizeof m->target.bytes);
         return put_address(to, &m->address);
     case MESSAGE_STRANGER:
-        return put_bytes(big_endian_put(to, m->seq, 4), m->target.bytes, sizeof m->target.bytes);
+        return mempcpy(big_endian_put(to, m->seq, 4), m->target.bytes, sizeof m->target.bytes);
     case MESSAGE_RECORD: return put_record(to, &m->record, &m->accusation);
     case MESSAGE_DIGEST:
         to = big_endian_put(to, m->digest.live, 4);

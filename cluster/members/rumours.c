@@ -113,10 +113,7 @@ uint32_t rumours_first(struct rumours *r)
 {
     memcpy(r->walk_last, r->tail, sizeof r->tail);
     r->walk_times = 0;
-    if (r->head[0] == NONE)
-        return walk(r, NONE);
-    r->walk_next = r->head[0] == r->walk_last[0] ? NONE : r->of[r->head[0]].next;
-    return r->head[0];
+    return walk(r, r->head[0]);
 }
 
 uint32_t rumours_next(struct rumours *r)

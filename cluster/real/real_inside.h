@@ -44,14 +44,14 @@ socklen_t real_to_sockaddr(sa_family_t, const struct address *, struct sockaddr_
 bool real_from_sockaddr(const struct sockaddr_storage *, struct address *);
 
 bool real_udp_open(struct real_transport *);
-void real_udp_send(struct real_transport *, const struct address *, struct slice);
+void real_udp_send(void *ctx, const struct address *, struct slice);
 void real_udp_drain(struct real_transport *);
 
 bool real_tcp_open(struct real_transport *);
 void real_tcp_free(struct real_transport *);
-uint64_t real_tcp_connect(struct real_transport *, const struct address *);
-bool real_tcp_send(struct real_transport *, uint64_t stream, struct slice);
-void real_tcp_close(struct real_transport *, uint64_t stream);
+uint64_t real_tcp_connect(void *ctx, const struct address *);
+bool real_tcp_send(void *ctx, uint64_t stream, struct slice);
+void real_tcp_close(void *ctx, uint64_t stream);
 void real_tcp_accept(struct real_transport *);
 void real_tcp_event(struct real_transport *, uint64_t what, uint32_t events);
 /* Ends streams that have timed out, and reports ended ones. */

@@ -236,8 +236,9 @@ static bool keep(struct real_transport *rt, struct real_stream *s, struct slice 
     return true;
 }
 
-uint64_t real_tcp_connect(struct real_transport *rt, const struct address *address)
+uint64_t real_tcp_connect(void *ctx, const struct address *address)
 {
+    struct real_transport *rt = ctx;
     struct sockaddr_storage to;
     socklen_t len = real_to_sockaddr(rt->family, address, &to);
     struct real_stream *s;
@@ -265,8 +266,9 @@ uint64_t real_tcp_connect(struct real_transport *rt, const struct address *addre
     return id_of(rt, s);
 }
 
-bool real_tcp_send(struct real_transport *rt, uint64_t stream, struct slice message)
+bool real_tcp_send(void *ctx, uint64_t stream, struct slice message)
 {
+    struct real_transport *rt = ctx;
     struct real_stream *s = stream_of(rt, stream);
     bool sealed = s != NULL && s->state == OPEN;
 
@@ -282,8 +284,9 @@ bool real_tcp_send(struct real_transport *rt, uint64_t stream, struct slice mess
     return true;
 }
 
-void real_tcp_close(struct real_transport *rt, uint64_t stream)
+void real_tcp_close(void *ctx, uint64_t stream)
 {
+    struct real_transport *rt = ctx;
     struct real_stream *s = stream_of(rt, stream);
 
     if (s == NULL)

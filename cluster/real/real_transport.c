@@ -66,26 +66,6 @@ bool real_from_sockaddr(const struct sockaddr_storage *from, struct address *out
 
 /* ---- the functions of transport.h ----------------------------------------- */
 
-static void send_datagram(void *ctx, const struct address *to, struct slice bytes)
-{
-    real_udp_send(ctx, to, bytes);
-}
-
-static uint64_t open_stream(void *ctx, const struct address *to)
-{
-    return real_tcp_connect(ctx, to);
-}
-
-static bool send_stream(void *ctx, uint64_t stream, struct slice message)
-{
-    return real_tcp_send(ctx, stream, message);
-}
-
-static void close_stream(void *ctx, uint64_t stream)
-{
-    real_tcp_close(ctx, stream);
-}
-
 static void set_alarm(void *ctx, int64_t at_us)
 {
     struct real_transport *rt = ctx;
@@ -112,8 +92,8 @@ static uint64_t random_number(void *ctx)
 
 struct transport real_transport_seam(struct real_transport *rt)
 {
-    return (struct transport){rt,           send_datagram, open_stream, send_stream,
-                              close_stream, set_alarm,     now_us,      random_number};
+    return (struct transport){rt,        real_udp_send, real_tcp_connect, real_tcp_send, real_tcp_close,
+                              set_alarm, now_us,        random_number};
 }
 
 void real_transport_attach(struct real_transport *rt, struct transport_user user)

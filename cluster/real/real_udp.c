@@ -40,8 +40,9 @@ bool real_udp_open(struct real_transport *rt)
     return bind(fd, (struct sockaddr *)&to, len) == 0 && real_watch(rt, fd, EPOLLIN, REAL_UDP);
 }
 
-void real_udp_send(struct real_transport *rt, const struct address *address, struct slice bytes)
+void real_udp_send(void *ctx, const struct address *address, struct slice bytes)
 {
+    struct real_transport *rt = ctx;
     uint8_t frame[FRAME_MAX];
     size_t len = bytes.len <= DATAGRAM_MAX ? frame_seal(rt->frames, bytes, frame) : 0;
     struct sockaddr_storage to;

@@ -9,8 +9,8 @@ enum { HEAD = 3 + 4 * 8, ITEM = 2 + 1 + 8 + 8 + 4 + 8 };
 
 static void put(struct grant_writer *w, uint64_t value, unsigned bytes)
 {
-    while (bytes-- > 0)
-        w->bytes[w->len++] = (uint8_t)(value >> 8 * bytes);
+    big_endian_put(w->bytes + w->len, value, bytes);
+    w->len += bytes;
 }
 
 void grant_write(struct grant_writer *w, uint8_t *room, size_t size, unsigned granules,

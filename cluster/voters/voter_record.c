@@ -113,27 +113,16 @@ bool voters_may_follow(const struct voters_record *r, const struct voters_record
 
 /* ---- bytes ------------------------------------------------------------ */
 
-static void put(uint8_t **to, const void *bytes, size_t len)
-{
-    memcpy(*to, bytes, len);
-    *to += len;
-}
-
 size_t voters_write(const struct voters_record *r, uint8_t *to)
 {
-    uint64_t number = htobe64(r->number);
-    uint8_t *at = to, count = (uint8_t)r->count;
+    uint8_t *at = big_endian_put(to, r->number, 8);
 
-    put(&at, &number, sizeof number);
-    put(&at, &count, 1);
-    for (unsigned i = 0; i < r->count; i++) {
-        const struct voter *v = &r->voter[i];
-        uint16_t port = htobe16(v->at.port);
-
-        put(&at, &v->sets, 1);
-        put(&at, v->id.bytes, NODE_ID_BYTES);
-        put(&at, v->at.ip, sizeof v->at.ip);
-        put(&at, &port, sizeof port);
+    *at++ = (uint8_t)r->count;
+    for (const struct voter *v = r->voter; v < r->voter + r->count; v++) {
+        *at++ = v->sets;
+        at = mempcpy(at, v->id.bytes, NODE_ID_BYTES);
+        at = mempcpy(at, v->at.ip, sizeof v->at.ip);
+        at = big_endian_put(at, v->at.port, 2);
     }
     return (size_t)(at - to);
 }
