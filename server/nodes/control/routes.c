@@ -33,7 +33,7 @@ struct routes *routes_new(const struct view *view, uint16_t self)
     r->version = 0;
     r->view = view_pin(view);
     r->since = clock_steady();
-    r->unserved_since = r->moving_since = r->failed_at = (instant){0};
+    r->unserved_since = r->moving_since = r->failed_at = r->resumed_at = (instant){0};
     r->self = self;
     r->all_slots = r->pulls = false;
     r->description = NULL;
@@ -41,6 +41,8 @@ struct routes *routes_new(const struct view *view, uint16_t self)
     for (unsigned granule = 0; granule < GRANULES_MAX; granule++) {
         r->holders[granule] = ROUTE_NOBODY;
         r->source[granule] = NOBODY;
+    }
+    for (unsigned granule = 0, count = view->rules.granules; granule < count; granule++) {
         r->losses[granule] = 0;
         r->failed_over[granule] = false;
         r->items_id[granule] = r->generation[granule] = r->moved[granule] = 0;

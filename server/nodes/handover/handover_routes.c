@@ -90,18 +90,24 @@ static void note_share(struct server *server, const struct routes *before, const
 
 /* ---- before and after new routes ---- */
 
+static bool has_joint_keys(const struct server *server, const struct routes *r, unsigned granule)
+{
+    for (unsigned slot = granule << r->slot_bits; routes_granule(r, slot) == granule; slot++) {
+        if (joint_keys_in_slot(server->joint_keys, slot))
+            return true;
+    }
+    return false;
+}
+
 /* This node is about to serve slots of which it had some keys as the joint node. Their home may have given
  * them up, so they are deleted like old items. */
 static void mark_guests(struct server *server, const struct routes *before, const struct routes *next)
 {
     struct handover *h = server->handover;
 
-    for (unsigned slot = 0; slot < SLOTS; slot++) {
-        unsigned g = routes_granule(next, slot);
-
-        if (routes_holder(next, slot) != ROUTE_HERE ||
-            (before != NULL && routes_holder(before, slot) == ROUTE_HERE) ||
-            !joint_keys_in_slot(server->joint_keys, slot))
+    for (unsigned g = 0; g < next->view->rules.granules; g++) {
+        if (next->holders[g] != ROUTE_HERE || (before != NULL && before->holders[g] == ROUTE_HERE) ||
+            !has_joint_keys(server, next, g))
             continue;
         h->leftovers_len += !h->leftovers[g];
         h->leftovers[g] = true;
@@ -260,10 +266,8 @@ void handover_after(struct server *server, const struct routes *before, const st
     if (before == NULL)
         return;
     note_lost(server, before, now);
-    for (unsigned slot = 0; slot < SLOTS; slot++) {
-        unsigned g = routes_granule(now, slot);
-
-        if (routes_holder(before, slot) != ROUTE_HERE || routes_holder(now, slot) == ROUTE_HERE)
+    for (unsigned g = 0; g < now->view->rules.granules; g++) {
+        if (before->holders[g] != ROUTE_HERE || now->holders[g] == ROUTE_HERE)
             continue;
         some = true;
         h->leftovers_len += !h->leftovers[g];

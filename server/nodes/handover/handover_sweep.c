@@ -256,6 +256,10 @@ static void begin_sweep(struct server *server, bool all)
     const struct routes *r = atomic_load(&server->routes); /* only this thread replaces the routes */
 
     h->sweep_at = h->sweep_dropped = 0;
+    if (!all && h->closed_len == 0) { /* in each turn while other nodes pull */
+        memset(h->swept, 0, h->granules);
+        return;
+    }
     for (unsigned g = 0; g < h->granules; g++) {
         bool waits = h->items_id[g] != 0 && r->holders[g] == ROUTE_NOBODY;
 
