@@ -98,9 +98,7 @@ struct node_process cluster_self(const struct cluster *c)
 
 bool cluster_is_self(const struct cluster *c, const struct node_process *holder)
 {
-    struct node_process self = cluster_self(c);
-
-    return process_equals(holder, &self);
+    return node_id_equals(&holder->id, &c->self) && holder->boots == cluster_self(c).boots;
 }
 
 enum holder_life cluster_life(const struct cluster *c, const struct node_process *holder)

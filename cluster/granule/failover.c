@@ -493,7 +493,7 @@ static bool note_absence(struct cluster *c, unsigned g)
 
 bool failover_round(struct cluster *c)
 {
-    const struct node_id *to[GRANULES_MAX];
+    const struct node_id **to = c->leases->offers_to;
     struct grant_item *items = c->leases->offers;
     struct node_process self = cluster_self(c);
     bool is_urgent = false;

@@ -356,7 +356,10 @@ static void review(struct cluster *c, unsigned g, bool calm, int64_t now)
     if ((c->left && c->leases->will_save) || (lease->state == LEASE_ASKS_WITH_FILE && !c->learned))
         return;
     if (!is_wanted(c, g, calm)) {
-        granule_release(&c->granules[g]);
+        if (granule_is_active(c, g) || lease->since_us != 0)
+            granule_release(&c->granules[g]);
+        else
+            lease->items_id++; /* a release would change nothing else, but write much memory */
         return;
     }
     switch (lease->state) {

@@ -57,7 +57,10 @@ struct lease_answer {
 /* The state of one granule. All zeroes: this node has never asked for it. */
 struct serving_lease {
     enum granule_state state;
-    uint32_t items_id;            /* changes whenever the kept items become invalid */
+    uint32_t items_id; /* changes whenever the kept items become invalid */
+    /* When the first voter granted this epoch or refused it for ever. In LEASE_IDLE: since when the caller
+     * wants the granule. 0: not yet. */
+    int64_t since_us;
     struct data_epoch data_epoch; /* the data epoch that this node asks for; number 0: none */
     struct data_epoch highest;    /* the highest one that this process has received */
     struct data_epoch had;        /* the highest one whose items this process had, or was about to get */
@@ -67,9 +70,6 @@ struct serving_lease {
     struct data_epoch former;
     /* Number of leases so far. A reply is valid only under the lease in which its request was executed. */
     uint32_t count;
-    /* When the first voter granted this epoch or refused it for ever. In LEASE_IDLE: since when the caller
-     * wants the granule. 0: not yet. */
-    int64_t since_us;
     int64_t bridge_us;    /* the end of the lease that the voters of the previous record have granted */
     int64_t undecided_us; /* since when the caller waits for absent voters (leases_wait.c); 0: it does not */
     struct lease_answer answers[VOTERS_MAX];

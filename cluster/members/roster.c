@@ -49,7 +49,7 @@ static void digest_toggle(struct roster *roster, const struct record *r)
 
 static uint32_t table_slot(const struct roster *roster, const struct node_id *id)
 {
-    uint32_t slot = (uint32_t)mix(node_id_mark(id)) & roster->mask;
+    uint32_t slot = (uint32_t)mix(number_get(id->bytes, 8)) & roster->mask;
 
     while (roster->table[slot] != 0 &&
            !node_id_equals(&roster->members[roster->table[slot] - 1].record.id, id))

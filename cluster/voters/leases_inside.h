@@ -104,6 +104,7 @@ struct leases {
     int64_t succeeded_us;
     unsigned awaited;          /* see cluster_awaited_granules() */
     struct grant_item *offers; /* room for those of one round */
+    const struct node_id *offers_to[GRANULES_MAX];
     bool must_raise_epochs; /* cluster_raise_epochs() was called, and failover_raise_epochs() has not done it
                                yet */
     int64_t raise_us;       /* when it was called */
