@@ -110,6 +110,44 @@ static void members_are_sorted_and_copied(void **state)
     view_unpin(&view); /* a NULL pointer is allowed */
 }
 
+static void a_previous_view_does_not_change_the_owners(void **state)
+{
+    struct view_member members[3];
+    struct view_parts parts;
+    const struct view *previous = NULL;
+    enum view_fault fault;
+
+    (void)state;
+    for (size_t i = 0; i < 3; i++) {
+        draw_member(&members[i]);
+        members[i].state = VIEW_ACTIVE;
+        members[i].weight = 1;
+    }
+    parts = parts_of(members, 3);
+    for (int step = 0; step < 8; step++) {
+        const struct view *fresh, *next;
+
+        switch (step) {
+        case 1: members[0].incarnation++; break;
+        case 2: members[0].weight++; break;
+        case 3: members[0].id.bytes[NODE_ID_BYTES - 1] ^= 1; break;
+        case 4: parts.rules.headroom = 0; break;
+        case 5: parts.rules.granules *= 2; break;
+        case 6: parts.member_count--; break;
+        case 7: members[0].state = VIEW_LEAVING; break;
+        }
+        parts.previous = NULL;
+        assert_non_null(fresh = view_new(&parts, &fault));
+        parts.previous = previous;
+        assert_non_null(next = view_new(&parts, &fault));
+        assert_memory_equal(fresh->owner, next->owner, parts.rules.granules * sizeof *next->owner);
+        view_unpin(&fresh);
+        view_unpin(&previous);
+        previous = next;
+    }
+    view_unpin(&previous);
+}
+
 static void the_hash_includes_every_field(void **state)
 {
     struct view_member members[3];
@@ -287,6 +325,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(members_are_sorted_and_copied),
+        cmocka_unit_test(a_previous_view_does_not_change_the_owners),
         cmocka_unit_test(the_hash_includes_every_field),
         cmocka_unit_test(invalid_views_are_refused),
         cmocka_unit_test(a_view_without_members_serves_nothing),
