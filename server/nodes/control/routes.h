@@ -29,7 +29,7 @@ struct routes {
     bool all_slots;          /* this node serves all slots. For keys, ask routes_all_here() */
     bool pulls;              /* at least one granule has a source */
     struct description *description;
-    unsigned slot_bits; /* a granule has 2^slot_bits slots */
+    unsigned slot_bits; /* a granule has 2^slot_bits slots; the arrays below are valid up to the last one */
     /* For each granule: an index in view->members, ROUTE_HERE or ROUTE_NOBODY. Each request reads this, and a
      * table for each slot would not stay in the processor's cache. */
     uint16_t holders[GRANULES_MAX];
