@@ -90,7 +90,7 @@ class Simulated:
         return filter(None, [self.driver.wait(self.driver.ns(until) + 1)])
 
     def connect(self, host: int, port: int) -> int:
-        return int(self.driver.connect(host, port))
+        return int(self.driver.connect(host, port, 0))
 
     def watch(self, fd: int, events: int) -> None:
         self.driver.watch(fd, events)
