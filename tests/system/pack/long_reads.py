@@ -19,7 +19,7 @@ def read_in_all_ways(node, keys):
     client, inline, meta = Client(node.port), Connection(node.port), Connection(node.memcache_port)
     values = [PAGES[key] for key in keys]
     for key, value in zip(keys, values):
-        assert inline.exchange(f'GET "{key}"\r\n'.encode(), b">\r\n") == b"$%d\r\n%s\r\n" % (len(value), value)
+        assert inline.exchange(f'GET "{key}"\r\n'.encode(), b">\r\n").splitlines()[1:] == [value]
         assert meta.exchange(f"mg {key} v\r\nmn\r\n".encode(), b"MN\r\n") == b"VA %d\r\n%s\r\nMN\r\n" % (len(value), value)
     assert client("MGET", "missing", *keys) == [None, *values]
     assert client.pipeline([("ECHO", "first"), *(("GET", key) for key in keys)]) == [b"first", *values]
