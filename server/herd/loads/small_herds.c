@@ -14,6 +14,11 @@ static bool might_reload(const struct row *r, const struct fetching_by *by)
     return since(by->now, r->last_miss).ms > by->took.ms * 4 / 5 / HERD_BURST_PART + 1;
 }
 
+static bool might_block_value(const struct row *r, const struct fetching_by *by, unsigned readers)
+{
+    return row_find_sent(r, by->client) >= 0 && row_age(r->missed_ms, by->now) > readers * PAUSE_MS;
+}
+
 static bool pauses(struct small_herds *herds, const struct fetching_by *by, instant *until)
 {
     instant end = after(by->waits ? by->began : by->now, (span){PAUSE_MS});
@@ -38,7 +43,7 @@ bool small_herds_release(struct small_herds *herds, const struct row *r, const s
         return false;
     if (by->took.ms == 0)
         return !pauses(herds, by, until);
-    return !by->waits && might_reload(r, by);
+    return !by->waits && (might_reload(r, by) || might_block_value(r, by, readers));
 }
 
 void small_herds_note_value(struct small_herds *herds, const struct fetching_by *by)

@@ -4,7 +4,8 @@
  * Rules, while few readers load a key or wait for it:
  * 1. If the load time is unknown, a reader only pauses, to see whether a crowd gathers.
  * 2. After many pauses in vain, no reader pauses until a client stores a key of a new kind.
- * 3. A reader that might have to reload the key after its wait (reload.h) gets its miss at once. */
+ * 3. A reader that might have to reload the key after its wait (reload.h) gets its miss at once.
+ * 4. So does a reader on a loader's connection, if readers arrive more than a pause apart on average. */
 #ifndef CORRAL_SMALL_HERDS_H
 #define CORRAL_SMALL_HERDS_H
 
