@@ -219,7 +219,7 @@ void cluster_set_keeps_keys(struct cluster *, bool keeps_keys);
 /* Returns for how many granules it waits in this way. */
 unsigned cluster_awaited_granules(const struct cluster *);
 /* Counts the slots that nobody serves, for each WAIT of granule/states.def. */
-enum { WAIT_REASONS = 11 };
+enum { WAIT_REASONS = 12 };
 struct unserved_slots {
     unsigned count;
     int64_t left_us; /* until the last of these waits ends; 0: no limit is known */

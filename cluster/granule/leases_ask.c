@@ -61,7 +61,7 @@ static enum turn whose_turn(const struct cluster *c)
                                                  : TURN_ALL;
 }
 
-static bool has_turn(const struct cluster *c, unsigned g, enum turn turn)
+static bool has_turn(struct cluster *c, unsigned g, enum turn turn)
 {
     const struct serving_lease *lease = &c->granules[g].lease;
 

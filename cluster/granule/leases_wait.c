@@ -157,11 +157,13 @@ bool wait_for_late_node(const struct cluster *c, const struct node_id *id)
            !membership_port_was_closed(c->members, id);
 }
 
-bool wait_for_late_holder(const struct cluster *c, unsigned g)
+bool wait_for_late_holder(struct cluster *c, unsigned g)
 {
     const struct node_process *holder = &holders_at(c->table, g)->holder;
+    int64_t until_us = c->leases->outage.until_us + CACHE_WAIT * c->options.lease_us;
 
-    return wait_for_late_node(c, &holder->id) && may_return(c, holder);
+    return wait_for_late_node(c, &holder->id) && may_return(c, holder) &&
+           granule_waits(&c->granules[g], WAIT_LATE_HOLDER, until_us, INT64_MIN); /* only records the wait */
 }
 
 void cluster_set_keeps_keys(struct cluster *c, bool keeps_keys)

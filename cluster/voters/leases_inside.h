@@ -320,7 +320,7 @@ bool wait_for_voters(struct cluster *, unsigned granule, int64_t now_us);
 /* Returns true if the quorum has just returned, and this node may still follow. */
 bool wait_for_late_node(const struct cluster *, const struct node_id *);
 /* Returns true if the granule must not begin empty yet, because its holder is such a node. */
-bool wait_for_late_holder(const struct cluster *, unsigned granule);
+bool wait_for_late_holder(struct cluster *, unsigned granule);
 
 /* ---- leases_grant.c: this node is a voter ---- */
 /* Writes the answer into `room`, which has DATAGRAM_MAX bytes. Returns false if there is no answer now.

@@ -50,6 +50,29 @@ static void a_node_that_is_cut_off_stops_serving(void **state)
     fleet_free(&f);
 }
 
+static void the_wait_for_a_late_holder_is_reported_with_its_limit(void **state)
+{
+    struct fleet *f = together(true);
+    struct unserved_slots slots[WAIT_REASONS];
+    unsigned share = fleet_share(f, 2);
+    int64_t lease_us = f->options.lease_us;
+
+    (void)state;
+    world_side(f->world, 1, 1);
+    world_side(f->world, 2, 2);
+    fleet_run(f, 5 * lease_us);
+    world_side(f->world, 1, 0);
+    fleet_run(f, 3 * lease_us);
+    cluster_unserved(f->nodes[0].cluster, slots);
+    assert_true(slots[WAIT_LATE_HOLDER].count > 0);
+    assert_int_equal(slots[WAIT_GRANTS].count, 0);
+    fleet_run(f, slots[WAIT_LATE_HOLDER].left_us - lease_us / 2);
+    assert_int_equal(fleet_unserved(f), share);
+    fleet_run(f, lease_us);
+    assert_int_equal(fleet_unserved(f), 0);
+    fleet_free(&f);
+}
+
 static unsigned vouching(const struct fleet *f, unsigned node)
 {
     struct cluster_voters voters;
@@ -399,18 +422,20 @@ static void a_leaving_node_waits_for_a_restarted_voter(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(a_node_that_is_cut_off_stops_serving),
-                                       cmocka_unit_test(a_restarted_voter_confirms_again),
-                                       cmocka_unit_test(a_new_cluster_works_with_a_broken_cable),
-                                       cmocka_unit_test(without_a_majority_of_voters_nothing_is_served),
-                                       cmocka_unit_test(a_cluster_becomes_strict),
-                                       cmocka_unit_test(a_node_that_joins_a_single_one_needs_leases),
-                                       cmocka_unit_test(one_available_node_makes_all_available),
-                                       cmocka_unit_test(the_last_available_node_restarts_as_strict),
-                                       cmocka_unit_test(a_voter_answers_from_its_other_address),
-                                       cmocka_unit_test(cluster_opens_avoids_the_wait_of_a_new_cluster),
-                                       cmocka_unit_test(a_node_with_another_list_of_seeds_gets_no_lease),
-                                       cmocka_unit_test(a_leaving_node_waits_for_a_restarted_voter)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_node_that_is_cut_off_stops_serving),
+        cmocka_unit_test(the_wait_for_a_late_holder_is_reported_with_its_limit),
+        cmocka_unit_test(a_restarted_voter_confirms_again),
+        cmocka_unit_test(a_new_cluster_works_with_a_broken_cable),
+        cmocka_unit_test(without_a_majority_of_voters_nothing_is_served),
+        cmocka_unit_test(a_cluster_becomes_strict),
+        cmocka_unit_test(a_node_that_joins_a_single_one_needs_leases),
+        cmocka_unit_test(one_available_node_makes_all_available),
+        cmocka_unit_test(the_last_available_node_restarts_as_strict),
+        cmocka_unit_test(a_voter_answers_from_its_other_address),
+        cmocka_unit_test(cluster_opens_avoids_the_wait_of_a_new_cluster),
+        cmocka_unit_test(a_node_with_another_list_of_seeds_gets_no_lease),
+        cmocka_unit_test(a_leaving_node_waits_for_a_restarted_voter)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
