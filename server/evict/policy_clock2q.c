@@ -166,7 +166,7 @@ static evict_id clock2q_victim(struct evict_policy *p)
             search_reset(&p->search);
             return id;
         }
-        if (!main_pays && p->warming.in_vain != 0)
+        if (!main_pays && p->warming.evicted != 0)
             warming_left(&p->warming, evict_host_weight(p->host, id), false, p->capacity);
         move_to(p, id, IN_MAIN, main_pays ? hits - 1 : 0);
     }

@@ -28,7 +28,7 @@ static inline uint64_t percent_of(uint64_t capacity, uint64_t percent)
  */
 struct warming {
     uint64_t unasked; /* weight of the new keys without a miss, minus that of the other new keys */
-    uint64_t in_vain; /* weight that the small queue has evicted meanwhile, minus what it has passed on */
+    uint64_t evicted; /* weight that the small queue has evicted meanwhile, minus what it has passed on */
 };
 
 static inline uint64_t warming_plus(uint64_t level, uint64_t weight, uint64_t capacity)
@@ -62,9 +62,9 @@ static inline void warming_unasked(struct warming *w, uint32_t weight, uint64_t 
 static inline void warming_left(struct warming *w, uint32_t weight, bool evicted, uint64_t capacity)
 {
     if (!evicted)
-        w->in_vain -= w->in_vain < weight ? w->in_vain : weight;
+        w->evicted -= w->evicted < weight ? w->evicted : weight;
     else if (warming_counts(w->unasked, capacity))
-        w->in_vain = warming_plus(w->in_vain, weight, capacity);
+        w->evicted = warming_plus(w->evicted, weight, capacity);
 }
 
 /* `usual` is the size of the small queue if nothing else applies. `count` is the number of objects in the
@@ -72,7 +72,7 @@ static inline void warming_left(struct warming *w, uint32_t weight, bool evicted
 static inline uint64_t small_queue_share(const struct warming *w, uint64_t capacity, uint64_t usual,
                                          uint64_t count, uint64_t weight)
 {
-    bool warms = warming_counts(w->unasked, capacity) && !warming_counts(w->in_vain, capacity);
+    bool warms = warming_counts(w->unasked, capacity) && !warming_counts(w->evicted, capacity);
     uint64_t small = warms && usual < capacity / 2 ? capacity / 2 : usual;
     uint64_t floor = count > 0 ? weight / count * SMALL_OBJECTS_MIN : 0;
 

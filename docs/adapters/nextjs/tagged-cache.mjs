@@ -10,9 +10,9 @@ import v8 from 'node:v8';
 import Redis from 'ioredis';
 
 const YEAR = 365 * 24 * 3600;
-const TAGS_MOST = 64; // tags that Corral keeps with one key
+const TAGS_MAX = 64; // tags that Corral keeps with one key
 const TAGS_PER_COMMAND = 1000; // a node refuses more than 4,096
-const DROPS_MOST = 50000; // tags in the record of drops, and tags that wait for the node
+const DROPS_MAX = 50000; // tags in the record of drops, and tags that wait for the node
 const TIMEOUT_MS = Number(process.env.CORRAL_TIMEOUT_MS ?? 2000);
 
 // Pages of an older build do not fit the files of the new one. So set CORRAL_PREFIX to the number of your build.
@@ -49,7 +49,7 @@ export async function write(key, entry, tags = [], seconds = YEAR, storedAt = un
   try {
     await ready();
     const names = [...new Set(tags)];
-    const kept = (await isCorral()) ? names.splice(0, TAGS_MOST) : [];
+    const kept = (await isCorral()) ? names.splice(0, TAGS_MAX) : [];
     const value = v8.serialize({ ...entry, storedAt, compare: names });
     const ttl = Math.max(1, Math.min(Math.ceil(seconds), YEAR));
     await Promise.all([
@@ -71,7 +71,7 @@ export async function drop(tags) {
     await ready();
     await sendDrop(tags);
   } catch (error) {
-    for (const tag of tags) if (shared.undropped.size < DROPS_MOST) shared.undropped.add(tag);
+    for (const tag of tags) if (shared.undropped.size < DROPS_MAX) shared.undropped.add(tag);
     throw error;
   }
 }
@@ -124,7 +124,7 @@ async function sendDrop(tags) {
       redis.zcard(DROPS),
     ]);
     if (await isCorral()) await redis.call('INVALIDATE', 'TAG', ...some.map((t) => prefix + t));
-    if (size > DROPS_MOST) await forgetOldDrops(size - DROPS_MOST * 0.9);
+    if (size > DROPS_MAX) await forgetOldDrops(size - DROPS_MAX * 0.9);
   }
 }
 

@@ -201,7 +201,7 @@ static bool get_several(struct exec *x, const struct request *rq, bool with_cas,
 }
 
 /* Like get_several(), but for the time while `stats detail` is on. */
-static bool get_several_noted(struct exec *x, const struct request *rq, bool with_cas, uint32_t *hits)
+static bool get_several_with_stats(struct exec *x, const struct request *rq, bool with_cas, uint32_t *hits)
 {
     struct found_keys found;
     bool done;
@@ -235,7 +235,7 @@ static void get(struct exec *x, const struct request *rq, bool with_cas)
         if (hits == 0 && slice_equals(rq->argv[1], slice_of(MEMCACHE_CLUSTER_KEY)))
             memcache_put_cluster(x, "VALUE " MEMCACHE_CLUSTER_KEY);
     } else if (prefixes_on(&x->server->prefixes)) {
-        if (!get_several_noted(x, rq, with_cas, &hits))
+        if (!get_several_with_stats(x, rq, with_cas, &hits))
             return;
     } else if (!get_several(x, rq, with_cas, NULL, &hits)) {
         return;

@@ -246,7 +246,7 @@ static const char *state_of(enum member_state state)
     return state == MEMBER_LEFT ? "stopped" : state == MEMBER_DEAD ? "failed" : "silent";
 }
 
-static void put_absent(struct exec *x, const struct control_noted *absent)
+static void put_absent(struct exec *x, const struct member_list *absent)
 {
     for (size_t i = 0; i < absent->count; i++) {
         char id[NODE_ID_TEXT + 1] = "", address[ADDRESS_TEXT_MAX], line[LINE_MAX_BYTES];

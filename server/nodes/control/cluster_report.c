@@ -141,14 +141,14 @@ size_t cluster_stats(struct server *server, const struct counters *counters,
     return sheet.len;
 }
 
-static void noted_line(const struct control_noted *noted, const char *as, size_t i, char *line, size_t len)
+static void member_line(const struct member_list *list, const char *as, size_t i, char *line, size_t len)
 {
     char id[NODE_ID_TEXT + 1] = "", address[ADDRESS_TEXT_MAX];
 
-    node_id_to_text(&noted->all[i].id, id);
-    address_print(&noted->all[i].address, address);
+    node_id_to_text(&list->all[i].id, id);
+    address_print(&list->all[i].address, address);
     snprintf(line, len, "%s%zu:node=%s,addr=%s,state=%s", as, i, id, address,
-             member_state_name(noted->all[i].state));
+             member_state_name(list->all[i].state));
 }
 
 /* Describes the i-th group of slots that nobody serves. Returns false if there are fewer. */
@@ -197,11 +197,11 @@ bool cluster_line(struct server *server, size_t i, char *line, size_t len)
         return true;
     }
     if (i < status.absent.count) {
-        noted_line(&status.absent, "absent", i, line, len);
+        member_line(&status.absent, "absent", i, line, len);
         return true;
     }
     if ((i -= status.absent.count) < status.on_probation.count) {
-        noted_line(&status.on_probation, "probation", i, line, len);
+        member_line(&status.on_probation, "probation", i, line, len);
         return true;
     }
     return unserved_line(status.unserved, i - status.on_probation.count, line, len);

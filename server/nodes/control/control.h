@@ -99,14 +99,14 @@ void control_flushed(struct control *control);
 /* ---- statistics ---- */
 
 /* Some of the members whose state an operator should know. */
-enum { CONTROL_NOTED_MAX = 16 };
-struct control_noted {
+enum { MEMBER_LIST_MAX = 16 };
+struct member_list {
     struct {
         struct node_id id;
         struct address address; /* with its cluster-port */
         struct address name;    /* with its port for redis clients */
         enum member_state state;
-    } all[CONTROL_NOTED_MAX];
+    } all[MEMBER_LIST_MAX];
     size_t count;
 };
 
@@ -116,13 +116,13 @@ struct control_status {
     uint32_t pulled_from; /* number of granules of which other nodes still pull items from here */
     bool draining, gone;
     uint64_t letters_dropped;
-    uint64_t placements;         /* how often routes were published */
-    bool learned;                /* cluster_learned() */
-    bool is_unconnected;         /* it has given up waiting for its seeds, and has never joined */
-    bool has_share;              /* see first_share.h */
-    struct control_noted absent; /* dead, suspect, or have left */
+    uint64_t placements;       /* how often routes were published */
+    bool learned;              /* cluster_learned() */
+    bool is_unconnected;       /* it has given up waiting for its seeds, and has never joined */
+    bool has_share;            /* see first_share.h */
+    struct member_list absent; /* dead, suspect, or have left */
     /* alive, but get no keys for a while, because they have failed too often */
-    struct control_noted on_probation;
+    struct member_list on_probation;
     struct cluster_voters voters;
     struct unserved_slots unserved[WAIT_REASONS];
     char disk_advice[384]; /* names a node whose disk is full or fails; "": there is none */

@@ -312,17 +312,17 @@ static void name_troubled_voters(struct membership *members, struct cluster_vote
     voters->bad_disk_at = name_at(members, voters->bad_disk_at);
 }
 
-static void note(struct control_noted *noted, const struct record *r)
+static void list_member(struct member_list *list, const struct record *r)
 {
-    size_t i = noted->count;
+    size_t i = list->count;
 
-    if (i == CONTROL_NOTED_MAX)
+    if (i == MEMBER_LIST_MAX)
         return;
-    noted->all[i].id = r->id;
-    noted->all[i].address = r->address;
-    noted->all[i].name = control_name_of(r);
-    noted->all[i].state = (enum member_state)r->state;
-    noted->count++;
+    list->all[i].id = r->id;
+    list->all[i].address = r->address;
+    list->all[i].name = control_name_of(r);
+    list->all[i].state = (enum member_state)r->state;
+    list->count++;
 }
 
 void mailbox_show_members(struct control *c)
@@ -337,9 +337,9 @@ void mailbox_show_members(struct control *c)
     while ((r = membership_next(members, &cursor)) != NULL) {
         seen.members[r->state]++;
         if (r->state != MEMBER_ALIVE)
-            note(&seen.absent, r);
+            list_member(&seen.absent, r);
         else if (r->probation != 0)
-            note(&seen.on_probation, r);
+            list_member(&seen.on_probation, r);
         count++;
     }
     known = calloc(count, sizeof *known);

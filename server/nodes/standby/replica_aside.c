@@ -41,7 +41,7 @@ static bool has_holder_left(const struct replica *replica)
         if (node_id_equals(&status.absent.all[i].id, &replica->holder.id))
             return status.absent.all[i].state == MEMBER_LEFT;
     }
-    return status.absent.count == CONTROL_NOTED_MAX && status.members[MEMBER_DEAD] == 0;
+    return status.absent.count == MEMBER_LIST_MAX && status.members[MEMBER_DEAD] == 0;
 }
 
 /* A holder that has left as planned saves its keys, or reports their loss itself. */
