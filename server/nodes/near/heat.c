@@ -26,7 +26,7 @@ static void advance(union cell *c, uint64_t tick)
 
     if (age > TICKS - PERIOD_TICKS) /* another worker has read the clock later */
         return;
-    if (c->tick % PERIOD_TICKS + age >= PERIOD_TICKS)
+    if ((uint64_t)c->tick % PERIOD_TICKS + age >= PERIOD_TICKS)
         c->reads = 0;
     c->history = age < HISTORY_TICKS ? c->history << age : 0;
     c->tick = tick % TICKS;
