@@ -51,10 +51,8 @@ void advice_note(struct advice *advice, struct slice key, struct advice_cause ca
 bool advice_get(struct server *server, unsigned i, struct advice_kind *kind);
 /* Writes what has happened, and what would help. Returns `text`. */
 const char *advice_text(const struct advice_kind *kind, char text[ADVICE_TEXT_MAX]);
-/* Forgets all kinds. */
 void advice_reset(struct advice *advice);
-/* Worker 0 calls this regularly. Says it once for each kind in the log, in at most ADVICE_KINDS lines an
- * hour. */
+/* Worker 0 calls this regularly. Logs each kind once, in at most ADVICE_KINDS lines an hour. */
 void advice_log(struct advice *advice);
 
 #endif

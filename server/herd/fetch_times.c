@@ -23,11 +23,6 @@ void fetch_times_free(struct fetch_times **times)
     *times = NULL;
 }
 
-static _Atomic uint64_t *place_of(struct fetch_times *t, uint64_t hash)
-{
-    return &t->places[hash % PLACES];
-}
-
 /* Returns how long ago the miss was noted. This may have happened in another worker, whose clock may be
  * slightly ahead. */
 static uint32_t age_of(uint64_t place, instant steady)
@@ -44,7 +39,7 @@ static bool is_of(uint64_t place, uint64_t hash)
 
 void fetch_times_missed(struct fetch_times *t, uint64_t hash, uint32_t keys, instant steady)
 {
-    _Atomic uint64_t *at = place_of(t, hash);
+    _Atomic uint64_t *at = &t->places[hash % PLACES];
     uint64_t place = atomic_load_explicit(at, memory_order_relaxed);
 
     if (is_of(place, hash) && age_of(place, steady) <= LONGEST_MS)
@@ -57,7 +52,7 @@ void fetch_times_missed(struct fetch_times *t, uint64_t hash, uint32_t keys, ins
 
 struct fetch_time fetch_times_take(struct fetch_times *t, uint64_t hash, instant steady)
 {
-    _Atomic uint64_t *at = place_of(t, hash);
+    _Atomic uint64_t *at = &t->places[hash % PLACES];
     uint64_t place = atomic_load_explicit(at, memory_order_relaxed);
     const struct fetch_time unknown = {0, 1};
     uint32_t ms;

@@ -15,8 +15,7 @@ enum {
     FULL = 256, /* at this number, all counts are halved, so that old behaviour fades */
     FEW = 3,    /* with fewer values than this, nothing is known yet */
     SOME = 8,   /* with fewer misses than this, it is not clear that they are not filled */
-    MANY = 32, /* if nearly none of this number of misses is followed by a value, no client waits, in spite of
-                  a rule */
+    MANY = 32,  /* if nearly none of so many misses are filled, no client waits, even with a rule */
     /* A miss is judged after this time at the earliest, because its value may still come. */
     PERIOD_MS = 300,
     SAMPLES = 64,        /* in each period of this length */
@@ -296,8 +295,6 @@ static void count_sample(struct row *r, instant steady)
         atomic_store_explicit(&r->busy_ms, (uint32_t)r->period.ms, memory_order_relaxed);
 }
 
-/* Counts a client that was sent to load a key. It counts only after a while, because its value may still
- * come. */
 void fill_profiles_sent(struct fill_profiles *table, struct prefix prefix, bool repeats, instant steady)
 {
     struct row *r = begin(table, prefix);
@@ -387,7 +384,6 @@ void fill_profiles_took(struct fill_profiles *table, struct prefix prefix, uint3
 
 /* ---- values that follow a miss ---- */
 
-/* Learns from a value that a client has stored after a miss. */
 void fill_profiles_filled(struct fill_profiles *table, struct prefix prefix, const struct fill_sample *sample)
 {
     struct row *r = begin(table, prefix);

@@ -86,11 +86,6 @@ static uint32_t length_of(const struct exec *x, const struct store_edit *edit, u
                                               : (uint32_t)option_live(x->options, lease_max_ms);
 }
 
-bool herd_has_lease(const struct exec *x, const struct key *key)
-{
-    return lessees_has(x->server->herd->lessees, key->hash, places_owner(x));
-}
-
 instant herd_lease_end(const struct exec *x, const struct key *key, const struct store_herd *lease)
 {
     uint32_t ms = lessees_takeover_ms(x->server->herd->lessees, key->hash, lease->token);
@@ -270,10 +265,8 @@ void herd_note_stale_served(struct exec *x, struct slice name)
 
 void herd_wake(struct server *server, uint64_t who)
 {
-    post_address to = who;
-
     if (who != 0)
-        post_later(server, WORKER_MSG_WAKE, NULL, 0, &to, 1);
+        post_later(server, WORKER_MSG_WAKE, NULL, 0, &who, 1);
 }
 
 /* Call this when a waiter has left its queue. */
@@ -300,8 +293,10 @@ static void count_joined(struct exec *x, struct waiter *w, const struct store_ed
         atomic_fetch_add_explicit(w->pool, 1, memory_order_relaxed);
 }
 
-static void leave(struct server *server, struct waiter *w)
+void herd_leave(struct server *server, struct session *session)
 {
+    struct waiter *w = &session->waiter;
+
     if (!w->joined)
         return;
     herd_wake(server, waiters_leave(server->herd->waiters, w));
@@ -319,7 +314,7 @@ static bool give_up(struct exec *x)
  * regularly checks whether there is a value. */
 static bool wait_apart(struct exec *x, uint32_t wait_ms)
 {
-    leave(x->server, &x->session->waiter);
+    herd_leave(x->server, x->session);
     exec_park_look(x, (span){wait_ms}, after(x->steady, (span){HUNG_UP_LOOK_MS}));
     return true;
 }
@@ -348,7 +343,7 @@ bool herd_wait(struct exec *x, const struct store_edit *edit, uint32_t wait_ms, 
     if (s->hung_up)
         return wait_apart(x, wait_ms);
     if (!waiters_is_at(w, edit->key.hash, edit->key.db))
-        leave(x->server, w); /* the request has waited for another one of its keys */
+        herd_leave(x->server, s); /* the request has waited for another one of its keys */
     if (!(joined = w->joined))
         w->who = address_of(s); /* other workers read it while the waiter is in a queue */
     answer = waiters_join(x->server->herd->waiters, w, edit->key.hash, edit->key.db,
@@ -413,7 +408,7 @@ void herd_answered_slow(struct exec *x)
         HERD_COUNT(x, herd_fetches_avoided, w->tally, avoided);
     if (w->tally != NULL)
         tally_wait(w->tally->waits, ms);
-    leave(x->server, w);
+    herd_leave(x->server, x->session);
     w->ticket = 0;
     w->granted = w->gave_up = w->turned_away = false;
 }
@@ -423,16 +418,11 @@ void herd_note_disconnected(struct server *server, struct tally *tally)
     tally_add(tally != NULL ? &tally->disconnected : &server->herd->disconnected, 1);
 }
 
-void herd_leave(struct server *server, struct session *session)
-{
-    leave(server, &session->waiter);
-}
-
 void herd_withdraw(struct server *server, struct session *session)
 {
     struct waiter *w = &session->waiter;
 
-    leave(server, w);
+    herd_leave(server, session);
     w->ticket = 0;
     w->granted = w->gave_up = w->turned_away = false;
     session->holding &= ~(unsigned)HOLDS_FILL;

@@ -14,7 +14,6 @@
 #include "server/herd/lease.h"
 #include "server/herd/lessees.h"
 
-struct herd;
 struct limit;
 
 /* Call herd_init() before the workers start, and herd_free() after they have ended. Returns false if memory
@@ -22,9 +21,8 @@ struct limit;
 bool herd_init(struct server *server);
 void herd_free(struct server *server);
 
-/* Returns the usual load time of this key, in ms. This is a little longer than nearly all of the
- * latest fills of its prefix took, but between lease-min-ms and lease-max-ms. See
- * prefix.h. */
+/* Returns the usual load time of this key. This is a little longer than nearly all of the latest fills of its
+ * prefix (prefix.h) took, but between lease-min-ms and lease-max-ms. */
 uint32_t herd_lease_ms(struct exec *x, struct slice name);
 /* Takes the lease, and records it. `asked_ms` is the length that the client wants, or 0. The result is that
  * of lease_take(). It is also LEASE_HELD if so many fetches are running that the rule of this key allows no
@@ -89,7 +87,7 @@ static inline void herd_answered(struct exec *x)
 struct tally *herd_tally(struct server *server, struct slice name);
 /* Counts a reader that has disconnected while it waited. `tally` is NULL if its key has no rule. */
 void herd_note_disconnected(struct server *server, struct tally *tally);
-/* Call this when the connection closes. */
+/* Takes the request out of its queue, for example because the connection closes. */
 void herd_leave(struct server *server, struct session *session);
 /* Call this when a connection, a client of another node or a whole node is gone; see lessees_leave(). Other
  * clients may then take over their leases. */

@@ -29,8 +29,7 @@ struct herd {
     struct advice advice;
     _Atomic uint64_t waits[BINS];    /* histogram of the times that answered requests have waited */
     struct fetch_times *fetch_times; /* NULL until an eviction policy needs it */
-    /* Fills that still wait for their EXPIRE: the upper bits of the key's hash, and the load time; refresh.c
-     */
+    /* Fills that await their EXPIRE (refresh.c): the upper bits of the key's hash, and the load time. */
     _Atomic uint64_t untimed[HERD_UNTIMED];
     struct recent_keys probed;     /* see refresh_note_probe() */
     struct recent_keys filled;     /* see loads/reload.c */
@@ -49,8 +48,6 @@ static inline const struct herd_rules *herd_rules_now(const struct server *serve
 /* Called for each value that is stored, see struct store_shaper. Applies the rules to the value. */
 uint32_t herd_shape(void *server, const struct store_edit *before, struct store_value *value);
 
-/* Returns true if the latest lease on this key went to this client. Other leases may make it forget this. */
-bool herd_has_lease(const struct exec *x, const struct key *key);
 /* The same as herd_lease_ms(), if the prefix is known already. */
 uint32_t herd_lease_for(struct exec *x, struct prefix prefix);
 

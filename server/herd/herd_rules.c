@@ -148,10 +148,8 @@ bool rules_parse(const char *text, struct herd_rules *rules, char why[RULES_ERRO
 const struct herd_rule *rules_find(const struct herd_rules *rules, struct slice name)
 {
     for (unsigned i = 0; i < rules->len; i++) {
-        const struct herd_rule *rule = &rules->rules[i];
-
-        if (glob_matches((struct slice){(const uint8_t *)rule->glob, strlen(rule->glob)}, name))
-            return rule;
+        if (glob_matches(slice_of(rules->rules[i].glob), name))
+            return &rules->rules[i];
     }
     return NULL;
 }

@@ -24,8 +24,7 @@ struct herd_rule {
     uint32_t park_ms;  /* how long other clients wait for a fill; 0: they do not wait */
     uint32_t lease_ms; /* 0: learned from the latest fills */
     uint32_t grace_ms; /* how long a value is kept after it has expired */
-    /* How many may run at the same time in the whole cluster; 0: any number; LIMIT_AUTO: found
-     * automatically. */
+    /* How many may run at once in the whole cluster; 0: any number; LIMIT_AUTO: found automatically. */
     uint32_t fetches;
     /* One client refreshes the value before it expires (refresh.h). By default, no script or transaction is
      * chosen. */

@@ -106,8 +106,7 @@ void known_wait_longer(struct fetching_by *by, int64_t ms)
 }
 
 /* Returns how long a learned lease lasts at least. Until a value has come, `park` is the best hint at how
- * long a load takes. A long `park` also says that readers should wait for slow keys, however rare these are.
- */
+ * long a load takes. A long `park` also says that readers should wait for slow keys, however rare. */
 static int64_t min_lease_ms(const struct herd_rule *rule, const struct fill_profile *fill_profile)
 {
     if (fill_profile->took_ms == 0)

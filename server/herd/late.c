@@ -126,8 +126,7 @@ static void learn(struct exec *x, const struct store_edit *edit, const struct kn
         x->session->is_pooled = true;
 }
 
-/* Learns whether the clients of this kind use pools. A connection that has never missed a key is a writer's.
- */
+/* Learns whether this kind's clients use pools. A connection that has never missed a key is a writer's. */
 static void learn_pools(struct exec *x, const struct known *k, const struct fetching_value *v)
 {
     bool is_surplus = v->state == LOAD_SURPLUS || v->state == LOAD_HIDES_WRITE;
@@ -326,7 +325,6 @@ void protect_refused(struct exec *x, const struct key *key)
     herd_changed(x->server, key->db, key_slice(key), false);
 }
 
-/* The client disconnects: other clients may load the keys that it has missed. */
 void protect_leave(struct worker *w, struct session *s)
 {
     struct herd *h = w->server->herd;

@@ -25,7 +25,7 @@ instant lease_end(const struct store_edit *e)
 
 bool lease_is_out(const struct store_edit *e)
 {
-    return lease_runs(&e->herd, store_edit_steady(e));
+    return e->herd.token != 0 && is_before(store_edit_steady(e), lease_end(e));
 }
 
 uint32_t lease_took(const struct store_edit *e)

@@ -48,11 +48,6 @@ instant lease_end(const struct store_edit *edit);
 /* Returns how long ago the lease was granted, in ms. The result is at least 1, even if the clock of the
  * worker that granted it is ahead of this one's. */
 uint32_t lease_took(const struct store_edit *edit);
-/* Like lease_is_out(), for a thread that has only peeked at the item. */
-static inline bool lease_runs(const struct store_herd *herd, instant steady)
-{
-    return herd->token != 0 && is_before(steady, after(herd->granted, (span){herd->length_ms}));
-}
 
 /* Returns a token that no client has had before. Tokens are below 2^62, because integers in RESP are signed.
  * They are never 0 or 1, because these mean "a hit" and "another client loads the value" to mcrouter. Bits 48

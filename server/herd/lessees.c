@@ -111,8 +111,7 @@ static bool mark_gone(struct set *s, unsigned way, struct lessee_route route, st
     return true;
 }
 
-/* There is no index by client, because the table is small, and only clients with lease commands cause a scan.
- */
+/* There is no index by client: the table is small, and only clients with lease commands cause a scan. */
 void lessees_leave(struct lessees *t, struct lessee_route route, lessee_visitor *visit, void *arg)
 {
     for (struct set *s = t->sets; s < t->sets + SETS; s++) {

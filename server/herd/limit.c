@@ -237,16 +237,14 @@ unsigned limit_leave_all(struct limit *l, uint64_t owner)
 
 instant limit_enqueue(struct limit *l, uint64_t key, uint8_t db, instant steady)
 {
-    instant look = {0};
     LOCKED(&l->lock);
 
     if (has_room(l, steady)) /* a place became free after the caller had found none */
-        look = steady;
-    else if (l->queue_len < QUEUE_MAX)
-        l->queue[l->queue_len++] = (struct waiting_key){key, db};
-    else
-        look = after(steady, (span){LOOK_MS});
-    return look;
+        return steady;
+    if (l->queue_len == QUEUE_MAX)
+        return after(steady, (span){LOOK_MS});
+    l->queue[l->queue_len++] = (struct waiting_key){key, db};
+    return (instant){0};
 }
 
 /* Returns which key of the list is compared next: each of them if the list is short, and random ones

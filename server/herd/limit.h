@@ -1,7 +1,5 @@
 /* limit.h - limits how many fetches run at the same time for a rule (`fetches` of herd-protect).
  *
- * This module also decides which key is loaded next.
- *
  * A client that was sent to load a key has a place, until it stores the key, gives up its lease, or takes too
  * long. Corral does not notice when a client found nothing to store. So if the rule does not set the length
  * of a lease, a place ends after several times the usual duration of a fetch. If there is no free place, the
@@ -60,7 +58,6 @@ typedef uint32_t limit_count(void *arg, uint64_t key, uint8_t db);
 bool limit_next(struct limit *limit, instant steady, limit_count *waiting, void *arg, uint64_t *key,
                 uint8_t *db);
 
-/* For the statistics. */
 struct limit_stats {
     uint32_t places, taken;
 };

@@ -58,9 +58,8 @@ void places_leave_all(struct server *server, const struct session *s, instant st
 
     for (unsigned i = 0; rules != NULL && i < rules->len; i++) {
         struct limit *limit = rules->rules[i].fetches > 0 ? rules->rules[i].tally->limit : NULL;
-        unsigned left = limit != NULL ? limit_leave_all(limit, places_owner_of(server, s, NULL)) : 0;
 
-        if (left > 0)
-            herd_call_next(server, limit, steady, left);
+        if (limit != NULL)
+            herd_call_next(server, limit, steady, limit_leave_all(limit, places_owner_of(server, s, NULL)));
     }
 }

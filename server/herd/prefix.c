@@ -2,19 +2,14 @@
 
 #include <xxhash.h>
 
-enum kind { LETTER = 1, DELIMITER };
+enum kind { LETTER = 1, DIGIT, DELIMITER };
 
-/* A table, because most of the time for a missing key was spent here. */
-static const uint8_t kinds[256] = {
-    ['A' ... 'Z'] = LETTER, ['a' ... 'z'] = LETTER, [0x80 ... 0xff] = LETTER, /* of any alphabet */
-    [':'] = DELIMITER,      ['/'] = DELIMITER,      ['.'] = DELIMITER,        ['|'] = DELIMITER};
+/* A table, because most of the time for a missing key was spent here. Letters are of any alphabet. */
+static const uint8_t kinds[256] = {['0' ... '9'] = DIGIT,    ['A' ... 'Z'] = LETTER, ['a' ... 'z'] = LETTER,
+                                   [0x80 ... 0xff] = LETTER, [':'] = DELIMITER,      ['/'] = DELIMITER,
+                                   ['.'] = DELIMITER,        ['|'] = DELIMITER};
 
 enum { PARTS_MAX = 3 };
-
-static bool is_digit(uint8_t c)
-{
-    return c >= '0' && c <= '9';
-}
 
 size_t prefix_length(struct slice name)
 {
@@ -27,7 +22,7 @@ size_t prefix_length(struct slice name)
     if (i == name.len)
         return 0;
     end = ++i;
-    for (unsigned parts = 1; parts < PARTS_MAX && i < name.len && !is_digit(name.data[i]); i++) {
+    for (unsigned parts = 1; parts < PARTS_MAX && i < name.len && kinds[name.data[i]] != DIGIT; i++) {
         if (kinds[name.data[i]] == DELIMITER) {
             end = i + 1;
             parts++;

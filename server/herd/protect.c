@@ -297,7 +297,7 @@ static enum protect_verdict judge(struct exec *x, const struct key *key, const s
     if (opened) {
         watch_connection(x, &by);
         leased = awaits_lease(x, edit, &by, &miss.until);
-        waits = waits && !(leased && herd_has_lease(x, key));
+        waits = waits && !(leased && lessees_has(x->server->herd->lessees, key->hash, by.client));
         old = by.takes_old = strings && takes_old(k->rule, edit);
     }
     if (old && by.backs_off) /* no reader waits, so this load may take as long as the key's last one */
@@ -356,15 +356,12 @@ static enum protect_verdict send_first(struct exec *x, const struct key *key, co
     return PROTECT_MISS;
 }
 
-static bool is_followed(instant steady)
-{
-    return (steady.ms >> SLICE_SHIFT) % SLICES == 0;
-}
-
 /* Returns true if no reader should wait because of this miss of a key without a rule. */
 static bool is_unlikely_load(const struct exec *x, const struct known *k)
 {
-    return x->scripted || (k->fill_profile.rarely && !is_followed(x->steady));
+    bool is_followed = (x->steady.ms >> SLICE_SHIFT) % SLICES == 0;
+
+    return x->scripted || (k->fill_profile.rarely && !is_followed);
 }
 
 /* The key may still be invalidated before its value comes. Kinds that are rarely stored would flood the
@@ -582,7 +579,7 @@ bool protect_end(struct exec *x, struct several_keys *several)
     x->several_keys = NULL;
     if (x->session->parked == PARK_NOT) {
         for (unsigned i = 0; i < several->stale_len; i++)
-            herd_note_stale_served(x, (struct slice){several->stale[i].data, several->stale[i].len});
+            herd_note_stale_served(x, key_slice(&several->stale[i]));
         return false;
     }
     out_cut(x->out, several->mark, several->pins);

@@ -245,7 +245,6 @@ static inline void protect_flushing(struct server *server)
 void protect_refused(struct exec *x, const struct key *key);
 
 /* Call this when the connection closes, outside of a batch. Other clients load its keys. */
-struct worker;
 void protect_leave(struct worker *worker, struct session *session);
 
 #endif

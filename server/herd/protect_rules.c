@@ -135,16 +135,15 @@ const char *protect_apply(struct server *server)
 {
     static _Thread_local char why[RULES_ERROR_MAX];
     struct herd_rules *fresh = malloc(sizeof *fresh);
-    const char *problem;
+    const char *problem = why;
 
     if (fresh == NULL)
         return "out of memory";
-    if (!rules_parse(server->options.herd_protect, fresh, why)) {
-        free(fresh);
-        return why;
+    if (rules_parse(server->options.herd_protect, fresh, why)) {
+        fresh->measures = policy_wants_costs(server->options.maxmemory_policy);
+        problem = prepare(server->herd, fresh, herd_rules_now(server));
     }
-    fresh->measures = policy_wants_costs(server->options.maxmemory_policy);
-    if ((problem = prepare(server->herd, fresh, herd_rules_now(server))) != NULL) {
+    if (problem != NULL) {
         free(fresh);
         return problem;
     }

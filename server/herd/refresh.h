@@ -62,8 +62,7 @@ static inline bool refresh_runs(struct exec *x, const struct store_edit *edit)
 /* See store_shaper.changed, and rule 4. */
 void refresh_cancel(void *server, const struct key *key);
 
-/* Call this for a value that is stored after a miss, and whose load took so long. `value` is NULL for a hash.
- */
+/* Call this for a value that is stored after a miss. `value` is NULL for a hash. */
 void refresh_note_fill(struct exec *x, const struct store_edit *edit, struct store_value *value,
                        uint32_t took_ms);
 /* Sets when the refresh of a value begins, from its load time. */

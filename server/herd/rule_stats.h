@@ -24,12 +24,11 @@ struct tally {
     _Atomic uint64_t not_parked;
     /* Requests that got an error, because too many fetches were running. */
     _Atomic uint64_t turned_away;
-    /* Readers that disconnected while they waited. The node of the client counts them, not that of the key.
-     */
+    /* Readers that disconnected while they waited. The client's node counts them, not the key's. */
     _Atomic uint64_t disconnected;
     _Atomic uint64_t disconnected_before, parked_before; /* the counts when `park` was last changed */
     _Atomic uint64_t waits[BINS];
-    /* The limit of running fetches; NULL: the rule never had one. Exists as long as the server. */
+    /* The limit of running fetches; NULL: the rule never had one. Freed when the struct is reused. */
     struct limit *limit;
 };
 

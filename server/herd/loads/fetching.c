@@ -581,14 +581,11 @@ static bool leave(struct fetching *f, uint64_t key, uint64_t client, bool discon
     if (own < 0)
         return false;
     r->sent_now = (uint16_t)(r->sent_now - (r->sent_now > 0));
-    if (disconnects &&
-        r->pooled) { /* a pool closes idle connections, and stores the value over another one */
-        r->sent[own].client = 0;
+    r->sent[own].client = 0;
+    if (disconnects && r->pooled) /* a pool closes idle connections, and stores the value over another one */
         return true;
-    }
     if (disconnects && r->misses && !r->refreshes && row_fetches(r) == 1 && r->unfilled < UNFILLED_SURE)
         r->unfilled++;
-    r->sent[own].client = 0;
     end_fetch(r, (unsigned)own, false);
     r->stale.old = (uint16_t)(r->stale.old - (r->stale.old > 0 && !r->stale.mixed));
     r->wasted_wait &= row_fetches(r) > 0; /* this says nothing about the next load */

@@ -38,7 +38,6 @@ enum {
     FETCHING_LOST_AFTER = 4, /* a fetch counts as lost after it has taken so many times as long as expected */
 };
 
-struct fetching_rows;
 struct fetching {
     /* For each set one byte for each of its keys, 0 if the place is free. */
     _Atomic uint32_t tags[FETCHING_SETS];
@@ -57,8 +56,7 @@ struct fetching {
 struct fetching *fetching_new(void);
 void fetching_free(struct fetching **fetching);
 
-/* The unanswered misses of the connection over which a value comes, compared with the last change of the key.
- */
+/* The unanswered misses of the connection over which a value comes, compared with the key's last change. */
 enum fetching_own {
     OWN_UNKNOWN, /* they are not counted, because the key has no rule */
     OWN_NONE,
@@ -123,8 +121,7 @@ struct fetching_by {
     bool looks_twice;
 };
 
-/* Returns true if a load that usually takes so long will be over within `ms`, even if it is a little slower.
- */
+/* Returns true if a load that usually takes so long will end within `ms`, even if it is a little slower. */
 static inline bool fetching_fits(int64_t took_ms, int64_t ms)
 {
     return took_ms + took_ms / 8 <= ms;

@@ -175,9 +175,8 @@ struct arrival {
     struct fetching *fetching;
     const struct key *key;
     struct load_moment moment;
-    bool is_calm; /* no drop was under way during the move, so the donor knew all that this node knows */
-    uint64_t
-        changed; /* fetching_time() of the change that stands for all changes at the donor; 0: none yet */
+    bool is_calm;     /* no drop was under way during the move, so the donor knew all that this node knows */
+    uint64_t changed; /* fetching_time() of the change that stands for all of the donor's; 0: none yet */
 };
 
 /* Returns this node's number of the last drop before a miss. Each node gets each drop, but perhaps in another
