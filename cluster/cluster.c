@@ -8,6 +8,7 @@
 #include "cluster/cluster_inside.h"
 #include "cluster/voters/grant_message.h"
 #include "server/base/check.h"
+#include "server/base/pages.h"
 
 enum {
     MILLISECOND = 1000,
@@ -197,6 +198,8 @@ static const struct view *view_with(struct cluster *c, uint64_t epoch)
             (!node_id_equals(&held->holder.id, &c->self) || leases_allow(c, g)))
             m = bsearch(&key, c->parts, parts.member_count, sizeof key, view_member_compare);
         c->holders[g] = m != NULL ? (uint16_t)(m - c->parts) : NOBODY;
+        c->all_live[g] =
+            m != NULL && (held->source.boots == 0 || cluster_life(c, &held->source) == HOLDER_LIVES);
     }
     view = view_new(&parts, &fault);
     CHECK(view != NULL || fault == VIEW_NO_MEMORY);
@@ -550,10 +553,11 @@ static bool options_make_sense(const struct cluster_options *o)
 
 static bool make_room(struct cluster *c)
 {
-    unsigned granules = c->options.rules.granules;
+    bool needs_leases = c->options.strict && c->options.voter_count > 0 && !c->options.alone;
+    size_t bytes = granules_of(c) * sizeof *c->granules;
 
-    return (c->table = holders_new(granules)) != NULL && (c->news = rumours_new()) != NULL &&
-           (c->granules = calloc(granules, sizeof *c->granules)) != NULL;
+    return (c->table = holders_new(granules_of(c))) != NULL && (c->news = rumours_new()) != NULL &&
+           (c->granules = needs_leases ? pages_calloc_huge(bytes) : calloc(1, bytes)) != NULL;
 }
 
 struct cluster *cluster_new(const struct cluster_options *options, const struct membership_self *self,

@@ -36,6 +36,7 @@ struct cluster {
     struct view_member *parts; /* the members of the next view, sorted by id */
     uint32_t parts_room;
     uint16_t holders[GRANULES_MAX]; /* the holders in the next view, for each granule */
+    bool all_live[GRANULES_MAX];    /* its holder and its source, if any, live; outdated while `dirty` */
     uint16_t source[GRANULES_MAX], next_source[GRANULES_MAX];
     uint64_t epoch;
     /* The reason for the next view. While `dirty` is set, this node sends no table entries. Otherwise, other
@@ -96,13 +97,14 @@ static inline bool granule_is_active(const struct cluster *c, unsigned g)
     return c->active[g / 64] >> g % 64 & 1;
 }
 
+/* Granules are too far apart for the processor to read ahead by itself. Their number is a power of two. */
+#define PREFETCH_GRANULE(c, g, field) __builtin_prefetch(&(c)->granules[(g) & (granules_of(c) - 1)].field)
+
 static inline unsigned next_active(const struct cluster *c, unsigned g)
 {
-    unsigned count = c->options.rules.granules;
-
-    while (g < count && c->active[g / 64] >> g % 64 == 0)
+    while (g < granules_of(c) && c->active[g / 64] >> g % 64 == 0)
         g = (g / 64 + 1) * 64;
-    return g < count ? g + (unsigned)__builtin_ctzll(c->active[g / 64] >> g % 64) : GRANULES_MAX;
+    return g < granules_of(c) ? g + (unsigned)__builtin_ctzll(c->active[g / 64] >> g % 64) : GRANULES_MAX;
 }
 #define FOR_EACH_ACTIVE(c, g)                                                                                \
     for (unsigned g = next_active(c, 0); g < GRANULES_MAX; g = next_active(c, g + 1))

@@ -107,10 +107,9 @@ void claims_insist(struct cluster *c)
 {
     if (cluster_is_bound(c))
         return;
-    for (unsigned g = 0; g < granules_of(c); g++) {
+    for (unsigned g = 0; g < granules_of(c); g++)
         if (cluster_is_self(c, &holders_at(c->table, g)->holder))
             insist(c, g);
-    }
 }
 
 /* ---- messages from other nodes -------------------------------------------- */
@@ -253,10 +252,9 @@ static void answer_claim(struct cluster *c, const struct node_process *by, const
         c->claimer = *by;
         c->retry_us = cluster_now(c) + RETRY_US;
     }
-    for (unsigned g = 0; answers && g < granules_of(c); g++) {
+    for (unsigned g = 0; answers && g < granules_of(c); g++)
         if (wanted[g])
             claimed(c, g, by, going[g]);
-    }
     if (answers && cluster_settled(c))
         claims_tell(c); /* at once, because no node serves these granules until the other one knows */
 }
@@ -366,12 +364,10 @@ uint32_t cluster_pulled_from(const struct cluster *c)
 
 bool claims_are_open(const struct cluster *c)
 {
-    unsigned g = 0;
-
-    while (g < granules_of(c) && (!granule_is_active(c, g) || c->granules[g].pull == PULL_NONE) &&
-           !failover_will_claim(c, g))
-        g++;
-    return g < granules_of(c) || cluster_pulled_from(c) > 0 || awaits_answer(c);
+    for (unsigned g = 0; g < granules_of(c); g++)
+        if ((granule_is_active(c, g) && c->granules[g].pull != PULL_NONE) || failover_will_claim(c, g))
+            return true;
+    return cluster_pulled_from(c) > 0 || awaits_answer(c);
 }
 
 bool cluster_is_moving(struct cluster *c)

@@ -48,6 +48,12 @@ static bool is_dead(const struct cluster *c, const struct node_process *process)
     return process->boots > 0 && cluster_life(c, process) == HOLDER_DEAD;
 }
 
+/* A quick test. Returns false if the entry in the table of holders is known to name no dead process. */
+static bool may_name_dead(const struct cluster *c, unsigned g)
+{
+    return c->dirty || !c->all_live[g];
+}
+
 static void set_promotion(struct cluster *c, unsigned g, const struct node_process *dead,
                           enum promotion promotion)
 {
@@ -84,10 +90,7 @@ static bool has_manifest_entry(const struct cluster *c, unsigned g, const struct
 static bool find_replica(const struct cluster *c, unsigned g, struct claim *claim)
 {
     const struct held *held = holders_at(c->table, g);
-    const struct failover *failover = &c->granules[g].failover;
 
-    if (!is_dead(c, &held->holder) && !is_dead(c, &held->source))
-        return false;
     *claim = (struct claim){.dead = held->holder, .has_replica = true};
     if (!has_manifest_entry(c, g, &held->holder, &claim->manifest_entry)) {
         claim->dead = held->source;
@@ -95,14 +98,14 @@ static bool find_replica(const struct cluster *c, unsigned g, struct claim *clai
             claim->manifest_entry.recipient.boots > 0)
             return false;
     }
-    return data_epoch_compare(&failover->refused, &claim->manifest_entry.data_epoch) != 0;
+    return data_epoch_compare(&c->granules[g].failover.refused, &claim->manifest_entry.data_epoch) != 0;
 }
 
 bool leases_may_take_over(const struct cluster *c, unsigned g)
 {
     struct claim claim;
 
-    return standbys_exist(c) && find_replica(c, g, &claim);
+    return may_name_dead(c, g) && standbys_exist(c) && find_replica(c, g, &claim);
 }
 
 bool failover_will_claim(const struct cluster *c, unsigned g)
@@ -394,10 +397,9 @@ static void hear(struct cluster *c, const struct node_process *from, const struc
 
 void failover_message(struct cluster *c, const struct message_sender *from, const struct grant_message *m)
 {
-    const struct record *r = membership_find(c->members, &from->id, NULL);
     struct node_process sender = {from->id, m->list};
 
-    if (!standbys_exist(c) || r == NULL || cluster_life(c, &sender) != HOLDER_LIVES)
+    if (!standbys_exist(c) || cluster_life(c, &sender) != HOLDER_LIVES)
         return;
     for (unsigned i = 0; i < m->count; i++) {
         struct grant_item item = grant_message_item(m, i);
@@ -433,7 +435,8 @@ static bool offers_replica(struct cluster *c, unsigned g, struct grant_item *ite
     const struct held *held = holders_at(c->table, g);
     struct manifest_entry entry;
 
-    if (cluster_life(c, &held->holder) != HOLDER_LIVES || !has_manifest_entry(c, g, &held->source, &entry) ||
+    if (!may_name_dead(c, g) || cluster_life(c, &held->holder) != HOLDER_LIVES ||
+        !has_manifest_entry(c, g, &held->source, &entry) ||
         !process_equals(&entry.recipient, &held->holder) ||
         (cluster_is_self(c, &held->holder) ? c->granules[g].pull != PULL_AWAITS_OFFER
                                            : !stands_in(c, g, &entry)))
@@ -504,10 +507,12 @@ bool failover_round(struct cluster *c)
     for (unsigned g = 0; g < granules_of(c); g++) {
         struct failover *failover = &c->granules[g].failover;
 
+        PREFETCH_GRANULE(c, g + 12, failover.promotion);
         to[g] = NULL;
         if (c->state.view->holder[g] == NOBODY)
             granule_activate(c, g);
-        if (!granule_is_active(c, g) && !is_dead(c, &holders_at(c->table, g)->source))
+        if (!granule_is_active(c, g) &&
+            !(may_name_dead(c, g) && is_dead(c, &holders_at(c->table, g)->source)))
             continue;
         /* If it is the holder again, it has new items. */
         if (process_equals(&failover->stale_donor, &holders_at(c->table, g)->holder))
@@ -523,9 +528,8 @@ bool failover_round(struct cluster *c)
             to[g] = NULL;
         }
     }
-    for (unsigned g = 0; g < granules_of(c); g++) {
+    for (unsigned g = 0; is_urgent && g < granules_of(c); g++)
         if (to[g] != NULL)
             send_offers(c, to, items, g);
-    }
     return is_urgent;
 }

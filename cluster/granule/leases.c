@@ -138,6 +138,7 @@ void leases_look(struct cluster *c)
     struct leases *l = c->leases;
     const struct serving_lease *previous = NULL;
     int64_t now = cluster_now(c), until_us = 0;
+    bool may_have_loss = false;
 
     l->end_us = NEVER_US;
     for (unsigned g = 0; !l->bound && g < granules_of(c); g++)
@@ -148,7 +149,7 @@ void leases_look(struct cluster *c)
         if (previous == NULL || !lease_runs(lease) || !serving_leases_end_alike(&l->terms, previous, lease))
             until_us = serving_lease_until(&l->terms, lease);
         previous = lease;
-        if (now >= until_us && serving_lease_lapse(&l->terms, lease, now))
+        if (now >= until_us && lease_runs(lease) && serving_lease_lapse(&l->terms, lease, now))
             until_us = 0;
         if (!l->bound)
             l->until_us[g] = now + UNBOUND_US;
@@ -158,6 +159,7 @@ void leases_look(struct cluster *c)
             l->until_us[g] = l->expiry_us;
         if (lease_runs(lease) && l->until_us[g] < l->end_us)
             l->end_us = l->until_us[g];
+        may_have_loss |= lease_runs(lease) && (c->granules[g].loss.is_pending || !c->granules[g].is_served);
         if (lease_runs(lease) == c->granules[g].is_served)
             continue;
         c->granules[g].is_served = lease_runs(lease);
@@ -175,8 +177,9 @@ void leases_look(struct cluster *c)
          * have ended. */
         leases_soon(c);
     }
-    FOR_EACH_ACTIVE (c, g)
-        loss_confirm(c, g);
+    if (may_have_loss)
+        FOR_EACH_ACTIVE (c, g)
+            loss_confirm(c, g);
     if (c->hooks.leased != NULL)
         c->hooks.leased(c->hooks.owner, l->until_us);
 }
@@ -407,6 +410,7 @@ static void round_of_questions(struct cluster *c, int64_t now)
     failover_raise_epochs(c);
     urgent = urgent || l->must_raise_epochs;
     for (unsigned g = 0; g < granules_of(c); g++) {
+        PREFETCH_GRANULE(c, g + 12, lease.state);
         review(c, g, calm, now);
         if (!granule_is_active(c, g))
             continue;
@@ -524,9 +528,13 @@ void leases_check(const struct cluster *c)
     if (c->started)
         voter_check(&c->leases->voter);
     vouches_check(c);
-    for (unsigned g = 0; leases_are_used(c) && g < granules_of(c); g++)
+    for (unsigned g = 0; leases_are_used(c) && g < granules_of(c); g++) {
+        PREFETCH_GRANULE(c, g + 6, lease.state);
+        PREFETCH_GRANULE(c, g + 6, failover.promotion);
+        PREFETCH_GRANULE(c, g + 6, yielded.is_announced);
         if (granule_is_active(c, g))
             serving_lease_check(&c->leases->terms, &c->granules[g].lease);
         else
             CHECK(is_idle(c, g, NEVER_US));
+    }
 }

@@ -236,9 +236,9 @@ void leases_ask_voter(struct cluster *c, unsigned voter)
     FOR_EACH_ACTIVE (c, g) {
         struct serving_lease *lease = &c->granules[g].lease;
         struct grant_request q;
-        if (lease->state == LEASE_IDLE || lease_is_takeover(lease) || manifest_holds_back(c, g) ||
-            !c->learned || renewal.asked_us < c->granules[g].backoff_us ||
-            (!all && serving_lease_mark(&l->terms, lease, voter) != 0) || !has_turn(c, g, turn))
+        if (lease->state == LEASE_IDLE || (!all && serving_lease_mark(&l->terms, lease, voter) != 0) ||
+            lease_is_takeover(lease) || manifest_holds_back(c, g) || !c->learned ||
+            renewal.asked_us < c->granules[g].backoff_us || !has_turn(c, g, turn))
             continue;
         q = serving_lease_question(&l->terms, lease, g, voter, cluster_now(c));
         put(c, voter, &w, room, GRANT_ASK,

@@ -23,7 +23,7 @@ static void fill_manifest_entry(const struct cluster *c, unsigned g, struct mani
     if (lease_has_items(lease) && !lease_is_takeover(lease)) {
         entry->data_epoch = lease->data_epoch;
         entry->items_id = lease->items_id;
-        if (c->granules[g].pull != PULL_FROM_STANDBY)
+        if (c->granules[g].pull != PULL_NONE && c->granules[g].pull != PULL_FROM_STANDBY)
             entry->source = c->granules[g].source;
     } else if (is_donor(c, g)) {
         entry->data_epoch = data_epoch_before_transfer(&c->granules[g].yielded.data_epoch);
@@ -84,9 +84,7 @@ bool cluster_is_recovering(const struct cluster *c)
     if (!standbys_exist(c))
         return false;
     FOR_EACH_ACTIVE (c, g) {
-        const struct failover *failover = &c->granules[g].failover;
-
-        if (failover->promotion != PROMOTION_NONE || c->granules[g].pull == PULL_AWAITS_OFFER ||
+        if (c->granules[g].failover.promotion != PROMOTION_NONE || c->granules[g].pull == PULL_AWAITS_OFFER ||
             c->granules[g].give == GIVE_AWAITS_SUCCESSOR || is_untold(c, g) ||
             lease_is_takeover(&c->granules[g].lease) || c->granules[g].pull == PULL_FROM_STANDBY ||
             (c->granules[g].give != GIVE_NONE &&
@@ -129,10 +127,9 @@ static bool end_leases(struct cluster *c)
 
     if (cluster_now(c) < l->expiry_us)
         return false;
-    for (unsigned g = 0; g < granules_of(c); g++) {
+    for (unsigned g = 0; g < granules_of(c); g++)
         if (lease_runs(&c->granules[g].lease))
             serving_lease_end(&c->granules[g].lease);
-    }
     l->expiry_us = 0;
     leases_look(c);
     return true;
@@ -174,10 +171,9 @@ void cluster_transfer_to_self(struct cluster *c)
         return;
     CHECK(!l->must_raise_epochs && l->expiry_us == 0);
     l->expiry_us = cluster_now(c);
-    for (unsigned g = 0; l->bound && g < granules_of(c); g++) {
+    for (unsigned g = 0; l->bound && g < granules_of(c); g++)
         if (lease_runs(&c->granules[g].lease) && l->until_us[g] > l->expiry_us)
             l->expiry_us = l->until_us[g];
-    }
     cluster_raise_epochs(c);
 }
 
@@ -200,11 +196,10 @@ bool manifest_must_outbid(struct cluster *c, unsigned g, int64_t now)
 {
     struct leases *l = c->leases;
     bool is_outbid = serving_lease_advice(&l->terms, &c->granules[g].lease, now) == SERVING_LEASE_RAISE_EPOCH;
-    struct failover *failover;
+    struct failover *failover = &c->granules[g].failover;
 
     if (!l->needs_replica || !standbys_exist(c))
         return is_outbid;
-    failover = &c->granules[g].failover;
     if (!is_outbid || l->defers_fence)
         failover->outbid_us = 0;
     else if (failover->outbid_us == 0)
@@ -216,9 +211,8 @@ bool cluster_has_raised_epochs(const struct cluster *c)
 {
     if (leases_are_used(c) && c->leases->must_raise_epochs)
         return false;
-    for (unsigned g = 0; leases_are_used(c) && g < granules_of(c); g++) {
+    for (unsigned g = 0; leases_are_used(c) && g < granules_of(c); g++)
         if (lease_runs(&c->granules[g].lease) && !leases_vouched(c, g))
             return false;
-    }
     return true;
 }

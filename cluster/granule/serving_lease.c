@@ -250,10 +250,9 @@ void serving_lease_adopt(const struct serving_lease_terms *before, struct servin
 
     serving_lease_lapse(before, lease, now);
     lease->bridge_us = serving_lease_until(before, lease);
-    for (unsigned v = 0; v < VOTERS_MAX; v++) {
+    for (unsigned v = 0; v < VOTERS_MAX; v++)
         if (places[v] < VOTERS_MAX)
             answers[v].mark = lease->answers[places[v]].mark;
-    }
     memcpy(lease->answers, answers, sizeof lease->answers);
     lease->since_us = 0;
 }
@@ -317,14 +316,6 @@ bool serving_lease_answered(const struct serving_lease_terms *terms, struct serv
         lease->former = (struct data_epoch){0};
     serving_lease_lapse(terms, lease, now); /* a voter that refuses does not count any more */
     return may_begin(terms, lease, now);
-}
-
-uint64_t serving_lease_mark(const struct serving_lease_terms *terms, const struct serving_lease *lease,
-                            unsigned voter)
-{
-    const struct lease_answer *answer = &lease->answers[voter];
-
-    return answer->vouches && (terms->sets.old == 0 || answer->revouches) ? answer->mark : 0;
 }
 
 bool serving_lease_renewed(const struct serving_lease_terms *terms, struct serving_lease *lease,

@@ -62,17 +62,17 @@ struct serving_lease {
      * wants the granule. 0: not yet. */
     int64_t since_us;
     struct data_epoch data_epoch; /* the data epoch that this node asks for; number 0: none */
-    struct data_epoch highest;    /* the highest one that this process has received */
-    struct data_epoch had;        /* the highest one whose items this process had, or was about to get */
-    struct data_epoch copied;     /* only during a takeover: the data epoch of the replica */
+    int64_t bridge_us; /* the end of the lease that the voters of the previous record have granted */
+    struct lease_answer answers[VOTERS_MAX];
+    struct data_epoch highest; /* the highest one that this process has received */
+    struct data_epoch had;     /* the highest one whose items this process had, or was about to get */
+    struct data_epoch copied;  /* only during a takeover: the data epoch of the replica */
     /* After the data epoch was raised: the previous one, until a majority vouches for the new one. Otherwise
      * number 0. */
     struct data_epoch former;
     /* Number of leases so far. A reply is valid only under the lease in which its request was executed. */
     uint32_t count;
-    int64_t bridge_us;    /* the end of the lease that the voters of the previous record have granted */
     int64_t undecided_us; /* since when the caller waits for absent voters (leases_wait.c); 0: it does not */
-    struct lease_answer answers[VOTERS_MAX];
 };
 
 static inline bool lease_runs(const struct serving_lease *lease)
@@ -147,7 +147,14 @@ bool serving_lease_answered(const struct serving_lease_terms *, struct serving_l
                             int64_t asked_us, const struct grant_reply *, int64_t now_us);
 /* Returns the mark of a voter that already vouches, or 0 if this granule needs a question of its own. A
  * voter can renew all granules with marks in a single step, see voter_renew(). */
-uint64_t serving_lease_mark(const struct serving_lease_terms *, const struct serving_lease *, unsigned voter);
+static inline uint64_t serving_lease_mark(const struct serving_lease_terms *terms,
+                                          const struct serving_lease *lease, unsigned voter)
+{
+    const struct lease_answer *answer = &lease->answers[voter];
+
+    return answer->vouches && (terms->sets.old == 0 || answer->revouches) ? answer->mark : 0;
+}
+
 /* Reports that the voter has renewed the granule in this way. Returns true if a lease has just begun. */
 bool serving_lease_renewed(const struct serving_lease_terms *, struct serving_lease *, unsigned voter,
                            int64_t asked_us, int64_t now_us);

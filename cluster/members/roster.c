@@ -47,7 +47,7 @@ static void digest_toggle(struct roster *roster, const struct record *r)
         roster->bucket[roster_bucket(&r->id)] ^= mix(mix(node_id_mark(&r->id)) ^ r->incarnation);
 }
 
-static uint32_t table_slot(const struct roster *roster, const struct node_id *id)
+static inline uint32_t table_slot(const struct roster *roster, const struct node_id *id)
 {
     uint32_t slot = (uint32_t)mix(number_get(id->bytes, 8)) & roster->mask;
 

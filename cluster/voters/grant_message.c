@@ -9,7 +9,7 @@ enum { HEAD = 3 + 4 * 8, ITEM = 2 + 1 + 8 + 8 + 4 + 8 };
 
 static void put(struct grant_writer *w, uint64_t value, unsigned bytes)
 {
-    big_endian_put(w->bytes + w->len, value, bytes);
+    number_put(w->bytes + w->len, __builtin_bswap64(value) >> (64 - 8 * bytes), bytes);
     w->len += bytes;
 }
 
@@ -46,7 +46,7 @@ bool grant_write_item(struct grant_writer *w, const struct grant_item *item)
 static uint64_t get(const uint8_t **from, unsigned bytes)
 {
     *from += bytes;
-    return big_endian_get(*from - bytes, bytes);
+    return __builtin_bswap64(number_get(*from - bytes, bytes)) >> (64 - 8 * bytes);
 }
 
 struct grant_item grant_message_item(const struct grant_message *m, unsigned i)

@@ -8,15 +8,6 @@
 enum { RESERVED_PART = 4 };
 enum { CLAIM_LEASES = 3 }; /* after a standby's last request, because its withdrawal may be late */
 
-int data_epoch_compare(const struct data_epoch *a, const struct data_epoch *b)
-{
-    if (a->number != b->number)
-        return a->number < b->number ? -1 : 1;
-    if (a->founder != b->founder)
-        return a->founder < b->founder ? -1 : 1;
-    return a->transfers == b->transfers ? 0 : a->transfers < b->transfers ? -1 : 1;
-}
-
 void voter_start(struct voter_state *s, struct grant_entry *entries, unsigned granules, uint64_t list,
                  int64_t lease_us, uint64_t rng, int64_t now)
 {
@@ -231,10 +222,9 @@ static bool is_vouched_for(const struct grant_entry *e, uint64_t holder)
 /* Returns true if a takeover runs from this holder, or by this standby. The other argument is 0. */
 static bool is_taken_over(const struct voter_state *s, uint64_t holder, uint64_t standby, int64_t now)
 {
-    for (const struct takeover *t = s->takeovers; t < s->takeovers + TAKEOVERS_MAX; t++) {
+    for (const struct takeover *t = s->takeovers; t < s->takeovers + TAKEOVERS_MAX; t++)
         if (now < t->until_us && (t->holder == holder || t->standby == standby))
             return true;
-    }
     return false;
 }
 
@@ -268,10 +258,9 @@ static void note_renewal(struct voter_state *s, uint64_t asker, int64_t now)
 
 static void end_takeover(struct voter_state *s, uint64_t holder, uint64_t standby)
 {
-    for (struct takeover *t = s->takeovers; t < s->takeovers + TAKEOVERS_MAX; t++) {
+    for (struct takeover *t = s->takeovers; t < s->takeovers + TAKEOVERS_MAX; t++)
         if (t->holder == holder && t->standby == standby)
             t->until_us = 0;
-    }
 }
 
 static bool is_ceded(const struct voter_state *s, const struct grant_entry *e, int64_t now)
@@ -384,7 +373,7 @@ struct grant_reply voter_ask(struct voter_state *s, uint64_t asker, const struct
  * voter revouches. */
 static bool is_renewed(const struct voter_state *s, const struct grant_entry *e, uint64_t asker)
 {
-    return e->data_epoch.number > 0 && e->holder == asker && (s->joint ? e->revouches : e->vouches) &&
+    return e->holder == asker && e->data_epoch.number > 0 && (s->joint ? e->revouches : e->vouches) &&
            e->until_us > e->before_us;
 }
 

@@ -66,7 +66,16 @@ struct data_epoch {
     uint64_t number, founder; /* number 0: none */
     uint32_t transfers;
 };
-int data_epoch_compare(const struct data_epoch *, const struct data_epoch *);
+
+static inline int data_epoch_compare(const struct data_epoch *a, const struct data_epoch *b)
+{
+    if (a->number != b->number)
+        return a->number < b->number ? -1 : 1;
+    if (a->founder != b->founder)
+        return a->founder < b->founder ? -1 : 1;
+    return a->transfers == b->transfers ? 0 : a->transfers < b->transfers ? -1 : 1;
+}
+
 /* Returns true if both data epochs stand for the same items, even if these were transferred in between. */
 static inline bool data_epoch_continues(const struct data_epoch *a, const struct data_epoch *b)
 {
@@ -121,15 +130,15 @@ struct grant_entry {
      * that questions may arrive late, and that the asker may have got older items since. So after a release,
      * the voter still has to wait until this time. */
     int64_t before_us;
-    int64_t reserved_us; /* until this time, only a node with a replica can become the holder */
-    int64_t ceded_us;    /* until this time, the holder does not get the granule back; see rule (8) */
     bool vouches, revouches;
-    bool held; /* see voter_recall() */
+    bool held;              /* see voter_recall() */
+    uint64_t change;        /* the number of the last change of holder or data epoch; see rule (10) */
+    uint64_t restored_mark; /* the mark that came from the vote file; only for voter_check() */
+    int64_t reserved_us;    /* until this time, only a node with a replica can become the holder */
+    int64_t ceded_us;       /* until this time, the holder does not get the granule back; see rule (8) */
     /* Not 0: the holder is a standby that has not reported that it serves. Its claim is open until then. */
     int64_t claim_us;
     struct voter_former former; /* valid if `claim_us` is not 0; see rule (9) */
-    uint64_t change;            /* the number of the last change of holder or data epoch; see rule (10) */
-    uint64_t restored_mark;     /* the mark that came from the vote file; only for voter_check() */
 };
 
 /* A voter has sided with a standby against a holder; see rule (8). */

@@ -5,6 +5,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -103,6 +105,20 @@ static inline void pages_grown(void *region, size_t before, size_t now)
     madvise((void *)from, to - from, MADV_HUGEPAGE);
     /* This makes the huge pages at once. Kernels before 6.1 cannot do that and make them later. */
     madvise((void *)from, to - from, MADV_COLLAPSE);
+}
+
+/* Like calloc(), for a table that is scanned all the time. It gets huge pages if it fills half of one. */
+static inline void *pages_calloc_huge(size_t bytes)
+{
+    size_t rounded = (bytes + PAGE_HUGE - 1) / PAGE_HUGE * PAGE_HUGE;
+    void *p;
+
+    if (bytes < PAGE_HUGE / 2)
+        return calloc(1, bytes);
+    if ((p = aligned_alloc(PAGE_HUGE, rounded)) == NULL)
+        return NULL;
+    madvise(p, rounded, MADV_HUGEPAGE);
+    return memset(p, 0, bytes);
 }
 
 /* Returns the memory of a region between `now` and `before` to the system. This part then reads as zeros, and
