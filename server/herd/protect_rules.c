@@ -194,7 +194,7 @@ static void update_limits(struct server *server, instant steady)
  * of the options. */
 void protect_tick(struct server *server, instant steady)
 {
-    struct herd_rules *retired;
+    bool has_retired;
 
     update_limits(server, steady);
     follow_lease_max(server);
@@ -202,16 +202,18 @@ void protect_tick(struct server *server, instant steady)
                      after(steady, (span){-option_live(&server->options, lease_max_ms)}));
     advice_log(&server->herd->advice);
     pthread_mutex_lock(&server->options_lock);
-    retired = server->herd->retired;
-    server->herd->retired = NULL;
+    has_retired = server->herd->retired != NULL;
     pthread_mutex_unlock(&server->options_lock);
-    if (retired == NULL)
+    if (!has_retired)
         return;
     (void)gate_enter(server->gate, 0);
     gate_close(server->gate, 0);
+    pthread_mutex_lock(&server->options_lock);
+    free_all(server->herd->retired);
+    server->herd->retired = NULL; /* only now may find_tally() free their limits */
+    pthread_mutex_unlock(&server->options_lock);
     gate_open(server->gate, 0);
     gate_leave(server->gate, 0);
-    free_all(retired);
 }
 
 void protect_free(struct server *server)
