@@ -287,6 +287,11 @@ WRAP(int, pthread_mutex_clocklock, pthread_mutex_t *m, clockid_t which, const st
     return lock_until(m, which == CLOCK_REALTIME ? ns_of(t) - own_host()->wall : world_time(t));
 }
 
+WRAP(int, pthread_mutex_timedlock, pthread_mutex_t *m, const struct timespec *t)
+{
+    return __wrap_pthread_mutex_clocklock(m, CLOCK_REALTIME, t);
+}
+
 WRAP(int, pthread_mutex_unlock, pthread_mutex_t *m)
 {
     if (mutexes_held-- == 0)
