@@ -74,7 +74,7 @@ sample_suite()
     cp "$CORRAL_ROOT"/tests/{run,bats} tests
     printf '%s\n' '@test "first" { touch litter; }' '# bats test_tags=long,extended' '@test "second" { true; }' \
         '@test "third" { [ ! -e litter ]; }' '# bats file_tags=extended' '' '@test "fourth" { false; }' >tests/sample.bats
-    export OBJ=obj ONLY=
+    export OBJ=obj ONLY="" VARIANT=release
 }
 
 @test "each test is either basic or extended, and leaves no file in the tree" {
