@@ -92,9 +92,7 @@ void cluster_publish_soon(struct cluster *c)
 
 struct node_process cluster_self(const struct cluster *c)
 {
-    const struct record *self = membership_find(c->members, &c->self, NULL);
-
-    return (struct node_process){c->self, self->incarnation >> 16};
+    return (struct node_process){c->self, membership_own_record(c->members)->incarnation >> 16};
 }
 
 bool cluster_is_self(const struct cluster *c, const struct node_process *holder)
@@ -702,7 +700,7 @@ void cluster_check(const struct cluster *c)
     CHECK(view->epoch == c->epoch && c->epoch >= c->options.epoch);
     CHECK(c->state.self == view_find(view, &c->self));
     CHECK(c->session_count <= TABLE_SESSIONS_MAX);
-    CHECK(membership_find(c->members, &c->self, NULL)->weight == 0 || c->learned);
+    CHECK(membership_own_record(c->members)->weight == 0 || c->learned);
     for (unsigned g = 0; g < c->options.rules.granules; g++) {
         const struct held *held = holders_at(c->table, g);
         CHECK(c->granules[g].pull == PULL_NONE || process_equals(&held->holder, &self));

@@ -97,6 +97,12 @@ static inline bool granule_is_active(const struct cluster *c, unsigned g)
     return c->active[g / 64] >> g % 64 & 1;
 }
 
+/* A quick test. Returns false if the entry in the table of holders is known to name no dead process. */
+static inline bool granule_may_name_dead(const struct cluster *c, unsigned g)
+{
+    return c->dirty || !c->all_live[g];
+}
+
 /* Granules are too far apart for the processor to read ahead by itself. Their number is a power of two. */
 #define PREFETCH_GRANULE(c, g, field) __builtin_prefetch(&(c)->granules[(g) & (granules_of(c) - 1)].field)
 

@@ -365,7 +365,8 @@ uint32_t cluster_pulled_from(const struct cluster *c)
 bool claims_are_open(const struct cluster *c)
 {
     for (unsigned g = 0; g < granules_of(c); g++)
-        if ((granule_is_active(c, g) && c->granules[g].pull != PULL_NONE) || failover_will_claim(c, g))
+        if (granule_is_active(c, g) ? c->granules[g].pull != PULL_NONE || failover_will_claim(c, g)
+                                    : granule_may_name_dead(c, g) && leases_may_take_over(c, g))
             return true;
     return cluster_pulled_from(c) > 0 || awaits_answer(c);
 }

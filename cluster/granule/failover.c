@@ -48,12 +48,6 @@ static bool is_dead(const struct cluster *c, const struct node_process *process)
     return process->boots > 0 && cluster_life(c, process) == HOLDER_DEAD;
 }
 
-/* A quick test. Returns false if the entry in the table of holders is known to name no dead process. */
-static bool may_name_dead(const struct cluster *c, unsigned g)
-{
-    return c->dirty || !c->all_live[g];
-}
-
 static void set_promotion(struct cluster *c, unsigned g, const struct node_process *dead,
                           enum promotion promotion)
 {
@@ -105,13 +99,11 @@ bool leases_may_take_over(const struct cluster *c, unsigned g)
 {
     struct claim claim;
 
-    return may_name_dead(c, g) && standbys_exist(c) && find_replica(c, g, &claim);
+    return granule_may_name_dead(c, g) && standbys_exist(c) && find_replica(c, g, &claim);
 }
 
 bool failover_will_claim(const struct cluster *c, unsigned g)
 {
-    if (!granule_is_active(c, g))
-        return leases_may_take_over(c, g);
     return standbys_exist(c) && (lease_is_takeover(&c->granules[g].lease) ||
                                  (!lease_runs(&c->granules[g].lease) && leases_may_take_over(c, g)));
 }
@@ -435,7 +427,7 @@ static bool offers_replica(struct cluster *c, unsigned g, struct grant_item *ite
     const struct held *held = holders_at(c->table, g);
     struct manifest_entry entry;
 
-    if (!may_name_dead(c, g) || cluster_life(c, &held->holder) != HOLDER_LIVES ||
+    if (!granule_may_name_dead(c, g) || cluster_life(c, &held->holder) != HOLDER_LIVES ||
         !has_manifest_entry(c, g, &held->source, &entry) ||
         !process_equals(&entry.recipient, &held->holder) ||
         (cluster_is_self(c, &held->holder) ? c->granules[g].pull != PULL_AWAITS_OFFER
@@ -512,7 +504,7 @@ bool failover_round(struct cluster *c)
         if (c->state.view->holder[g] == NOBODY)
             granule_activate(c, g);
         if (!granule_is_active(c, g) &&
-            !(may_name_dead(c, g) && is_dead(c, &holders_at(c->table, g)->source)))
+            !(granule_may_name_dead(c, g) && is_dead(c, &holders_at(c->table, g)->source)))
             continue;
         /* If it is the holder again, it has new items. */
         if (process_equals(&failover->stale_donor, &holders_at(c->table, g)->holder))

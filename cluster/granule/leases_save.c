@@ -54,7 +54,7 @@ void leases_leave(struct cluster *c)
 
 static unsigned place_of(const struct cluster *c)
 {
-    return seeds_find(c, &membership_find(c->members, &c->self, NULL)->address);
+    return seeds_find(c, &membership_own_record(c->members)->address);
 }
 
 size_t cluster_kept_bytes(unsigned granules)

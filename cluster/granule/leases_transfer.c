@@ -117,7 +117,7 @@ void leases_fetch(struct cluster *c)
     FOR_EACH_ACTIVE (c, g) {
         const struct node_process *donor = leases_donor(c, g);
         bool first = donor->boots > 0;
-        for (unsigned i = 0; first && i < g; i++)
+        for (unsigned i = g; first && i-- > 0;) /* backwards, because a match is usually near */
             first = !process_equals(leases_donor(c, i), donor);
         if (first)
             fetch(c, g);

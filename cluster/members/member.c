@@ -486,6 +486,11 @@ struct voter_advert *membership_advert(const struct membership *m, const struct 
     return member != NO_MEMBER ? &roster_at(m->roster, member)->advert : NULL;
 }
 
+const struct record *membership_own_record(const struct membership *m)
+{
+    return &roster_at(m->roster, SELF)->record;
+}
+
 const struct record *membership_find(const struct membership *m, const struct node_id *id, struct vitals *out)
 {
     uint32_t member = roster_find(m->roster, id);

@@ -12,7 +12,7 @@
 #include <linux/icmpv6.h>
 
 enum {
-    BATCH = 32,
+    BATCH = 8, /* most turns find one datagram, but prepare a whole batch twice */
     FRAME_MAX = DATAGRAM_MAX + FRAME_OVERHEAD,
     ROOM = FRAME_MAX + 1,    /* one byte more, to detect datagrams that are too long */
     SOCKET_BUFFER = 1 << 20, /* for many datagrams at once in a large cluster; the kernel may give less */

@@ -19,7 +19,7 @@ bool adverts_self_is_ready(const struct cluster *c)
     const struct voter_state *voter = &c->leases->voter;
 
     return leases_are_used(c) && !forgets(c) && c->leases->saved > 0 && !c->draining && !c->left &&
-           c->learned && membership_find(c->members, &c->self, NULL)->probation == 0 && !sync_is_stuck(c) &&
+           c->learned && membership_own_record(c->members)->probation == 0 && !sync_is_stuck(c) &&
            voter_hears(voter, voter->list, cluster_now(c)) == VOTER_HEARS;
 }
 

@@ -631,7 +631,7 @@ bool cluster_voters_are_lost(struct cluster *c)
 
     if (!leases_are_used(c) || cluster_hears_voters(c) || c->draining || c->left)
         return false;
-    add(&w, &c->self, &membership_find(c->members, &c->self, NULL)->address);
+    add(&w, &c->self, &membership_own_record(c->members)->address);
     FOR_EACH_MEMBER (r, c->members)
         if (w.count < 3 && r->state == MEMBER_ALIVE && !has(&w, &r->id) && adverts_of(c, r) != NULL &&
             !adverts_say(c, r, NODE_STOPS) && !adverts_say(c, r, NODE_FORGETS))

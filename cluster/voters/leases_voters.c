@@ -44,7 +44,7 @@ struct address leases_voter_at(const struct cluster *c, unsigned voter)
 
 bool leases_voter_is_self(const struct cluster *c, unsigned voter)
 {
-    const struct record *self = membership_find(c->members, &c->self, NULL);
+    const struct record *self = membership_own_record(c->members);
 
     return is_named_by_address(c) ? address_equals(&c->options.voters[voter], &self->address)
                                   : node_id_equals(&c->leases->record.voter[voter].id, &c->self);

@@ -33,18 +33,19 @@ static uint32_t working(const struct cluster *c)
 }
 
 /* Returns how many voters vouch for the granule with the fewest of them, among those that this node
- * serves. */
-static unsigned vouching(const struct cluster *c)
+ * serves. `for_all` gets the voters that vouch for all of these. */
+static unsigned vouching(const struct cluster *c, uint32_t *for_all)
 {
     const struct leases *l = c->leases;
     int64_t now = cluster_now(c);
-    uint32_t work = working(c);
+    uint32_t work = *for_all = working(c);
     unsigned fewest = (unsigned)__builtin_popcount(work);
 
     FOR_EACH_ACTIVE (c, g) {
         const struct serving_lease *lease = &c->granules[g].lease;
         uint32_t vouch = lease_runs(lease) ? work & serving_lease_vouched(&l->terms, lease, now) : work;
 
+        *for_all &= vouch;
         if (vouch != work && (unsigned)__builtin_popcount(vouch) < fewest)
             fewest = (unsigned)__builtin_popcount(vouch);
     }
@@ -53,17 +54,13 @@ static unsigned vouching(const struct cluster *c)
 
 /* Returns true if the voters that live would still be a majority after one more crash, but those that vouch
  * would not. The cluster would then continue without the items. */
-static bool is_fragile(const struct cluster *c)
+static bool is_fragile(const struct cluster *c, uint32_t vouch)
 {
     const struct leases *l = c->leases;
-    int64_t now = cluster_now(c);
-    uint32_t living = 0, vouch = working(c);
+    uint32_t living = 0;
 
     for (unsigned s = 0; s < l->record.count; s++)
         living |= (uint32_t)(leases_who_has(c, s) != NULL) << s;
-    FOR_EACH_ACTIVE (c, g)
-        if (lease_runs(&c->granules[g].lease))
-            vouch &= serving_lease_vouched(&l->terms, &c->granules[g].lease, now);
     /* The last round stands for the crash of a node that is no voter. */
     for (unsigned s = 0; s <= l->record.count; s++)
         if (voters_are_enough(&l->terms.sets, living & ~(1U << s)) &&
@@ -206,6 +203,7 @@ static void omit_added_voters(const struct cluster *c, struct cluster_voters *ou
 void cluster_voters(const struct cluster *c, struct cluster_voters *out)
 {
     struct leases_others others = leases_others(c);
+    uint32_t vouch_for_all;
 
     *out = (struct cluster_voters){
         .binding = binding_of(c, &others), .without = others.without, .one = others.one};
@@ -216,8 +214,8 @@ void cluster_voters(const struct cluster *c, struct cluster_voters *out)
     out->needed = c->left ? cluster_took_majority(c) : leading_is_stuck(c);
     out->voters = c->leases->record.count;
     out->answering = (unsigned)__builtin_popcount(leases_answering(c));
-    out->vouching = vouching(c);
-    out->fragile = is_fragile(c);
+    out->vouching = vouching(c, &vouch_for_all);
+    out->fragile = is_fragile(c, vouch_for_all);
     out->crowded_voters = leading_crowded_zone(c, out->crowded_zone);
     out->are_too_few = cluster_is_bound(c) && membership_live(c->members) >= VOTER_SET_MAX &&
                        __builtin_popcount(c->leases->terms.sets.now) < VOTER_SET_MAX;
