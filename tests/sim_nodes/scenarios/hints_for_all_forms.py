@@ -42,7 +42,7 @@ def play(s):
                 (gone if form in REPEATED else staying).append(key := keys.pop())
                 assert "CLUSTERDOWN" in str(send(client, form, key)) or "DISCARD" in form, form
         waiting = s.info(1, "cluster_hints_waiting")
-        s.error_of(1, "DEL", gone[-1])
+        assert "CLUSTERDOWN" in client.error("DEL", gone[-1])  # the same connection, because each worker has its own hints
         assert s.info(1, "cluster_hints_waiting") == waiting >= len(gone)
     s.until(lambda: s.nodes.ask(1, "EXISTS", *staying) is not None)
     sleep(1)
