@@ -4,6 +4,8 @@
 #include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 
@@ -224,6 +226,27 @@ static bool refuse_unfinished(struct conn *c, struct dispatch_input *in)
            window_close(c, &(struct window){in->data, in->len, 0, NULL}, 0, in->wanted);
 }
 
+/* Reports the unanswered bytes of a broken connection. They may continue in its socket, because nothing is
+ * read while a request waits. If it is draining or finishing, some bytes in between may be gone. */
+static void __attribute__((noinline)) report_input(struct conn *c, uint8_t *data, size_t len)
+{
+    enum { TLS_BUFFERED_MAX = 64 * 1024 };
+    int unread = 0;
+    bool continues = c->worker->links != NULL && !c->draining && !c->finishing &&
+                     len <= 2 * WINDOW_WIDE_BYTES && ioctl(c->session.fd, FIONREAD, &unread) == 0 &&
+                     (unread > 0 || wire_has_more(c));
+    size_t capacity = len + (size_t)unread + TLS_BUFFERED_MAX;
+    uint8_t *all = continues ? malloc(capacity) : NULL;
+
+    if (all != NULL) {
+        data = memcpy(all, data, len);
+        for (ssize_t n; len < capacity && (n = wire_receive(c, all + len, capacity - len)) > 0;)
+            len += (size_t)n;
+    }
+    hooks.unanswered(c->worker, &c->session, data, len);
+    free(all);
+}
+
 /* Answers the requests in the window. Returns false if the caller has to close the connection. */
 static bool work(struct conn *c, const struct window *window)
 {
@@ -242,7 +265,7 @@ static bool work(struct conn *c, const struct window *window)
             break;
         if (!conn_send_turn(c)) {
             if (c->inbound == NULL && (status == DISPATCH_PARKED || status == DISPATCH_FULL))
-                hooks.unanswered(c->worker, &c->session, in.data, in.len);
+                report_input(c, in.data, in.len);
             c->session.parked = PARK_NOT; /* it has not been counted as waiting yet */
             return false;
         }
@@ -254,7 +277,10 @@ static bool work(struct conn *c, const struct window *window)
         note_begun(c, false, false); /* the request that waits has arrived completely */
         if (in.forwarded_size > 0 && in.forwarded_size <= READ_BYTES)
             c->forwarded_size = (uint32_t)in.forwarded_size;
-        return conn_park(c, window, used);
+        if (conn_park(c, window, used))
+            return true;
+        c->draining = true; /* the window is lost; see report_input() */
+        return false;
     }
     if (status == DISPATCH_CLOSE) {
         c->draining = true;
@@ -490,9 +516,9 @@ static void report_unanswered(struct conn *c)
     if (c->inbound != NULL || c->session.parked == PARK_NOT)
         return;
     if (c->big != NULL)
-        hooks.unanswered(c->worker, &c->session, c->big->data + c->big_at, c->big_len - c->big_at);
+        report_input(c, c->big->data + c->big_at, c->big_len - c->big_at);
     else if (c->rest != NULL)
-        hooks.unanswered(c->worker, &c->session, c->rest, c->rest_len);
+        report_input(c, c->rest, c->rest_len);
 }
 
 void turn_go_on(struct conn *c, bool alive)

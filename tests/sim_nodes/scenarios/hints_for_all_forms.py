@@ -28,8 +28,10 @@ def play(s):
     watcher = s.client(3)
     watcher("WATCH", watched)
     with s.cut([1]), s.cut([2]):
-        impatient.send(*(["DEL", key] for key in [*gone, forbidden]), ["SELECT", 1], ["DEL", in_two])
-        sleep(0.2)
+        impatient.send(*(["DEL", key] for key in gone[:2]))
+        sleep(0.1)  # the node does not read the rest while these wait
+        impatient.send(["DEL", gone[2]], ["DEL", forbidden], ["SELECT", 1], ["DEL", in_two])
+        sleep(0.1)
         world.reset(0, 1)  # as Jedis does after its timeout
         sleep(3)
         assert "CLUSTERDOWN" in send(watcher, "MULTI, DEL K, EXEC", watched)
