@@ -337,8 +337,8 @@ static enum protect_verdict judge(struct exec *x, const struct key *key, const s
 }
 
 /* The same if no client is loading the key and it has no rule. This is quicker, because nothing has to be
- * decided. */
-static enum protect_verdict send_first(struct exec *x, const struct key *key, const struct known *k)
+ * decided. Returns false if a client of another worker was faster. */
+static bool send_first(struct exec *x, const struct key *key, const struct known *k)
 {
     struct fetching_by by = {.key = key->hash,
                              .name = known_name(x, key),
@@ -349,11 +349,12 @@ static enum protect_verdict send_first(struct exec *x, const struct key *key, co
                              .now = k->fill_profile.busy ? x->steady : clock_steady()};
     struct fetching_miss miss;
 
-    (void)fetching_missed(x->server->herd->fetching, &by, false, &miss);
+    if (!fetching_missed_first(x->server->herd->fetching, &by, &miss))
+        return false;
     if (miss.counts)
         fill_profiles_sent(x->server->herd->fill_profiles, k->prefix, false, x->steady);
     herd_note_granted(x, key_slice(key));
-    return PROTECT_MISS;
+    return true;
 }
 
 /* Returns true if no reader should wait because of this miss of a key without a rule. */
@@ -440,8 +441,9 @@ static enum protect_verdict missed(struct exec *x, const struct key *key, struct
         return PROTECT_MISS;
     }
     fetching_prefetch(protect_fetching(x), key->hash);
-    if (several == NULL && k.rule == NULL && !fetching_knows(protect_fetching(x), key->hash))
-        return send_first(x, key, &k);
+    if (several == NULL && k.rule == NULL && !fetching_knows(protect_fetching(x), key->hash) &&
+        send_first(x, key, &k))
+        return PROTECT_MISS;
     if (several == NULL || k.rule != NULL)
         verdict = judge(x, key, &k, edit, strings, may_wait(x, key, &k), several == NULL);
     if (verdict == PROTECT_STALE)
