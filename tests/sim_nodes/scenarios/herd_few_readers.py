@@ -1,7 +1,7 @@
 """Without a rule, a few readers are hardly slower than their query, and a crowd still sends only a few queries."""
 from scenarios.common.herds import Multiplexed, Pool, herd, new_key
 
-SETUP = {"nodes": 2, "workers": 2}
+SETUP = {"nodes": 2, "workers": 2, "preempt_max": 0.0002}
 QUERY, FEW, CROWD = 0.15, 12, 100
 
 

@@ -3,7 +3,7 @@ nobody waits for these two."""
 from machine import sleep
 from scenarios.common.herds import READERS, Pool, herd, new_key
 
-SETUP = {"nodes": 1}
+SETUP = {"nodes": 1, "preempt_max": 0.0002}
 
 
 def play(s):

@@ -1,7 +1,7 @@
 """After one herd, no read occupies a connection that the value needs. A large pool stays protected."""
 from scenarios.common.herds import READERS, Multiplexed, Pool, advice, herd, new_key
 
-SETUP = {"nodes": 2, "options": {"herd-protect": "ruled*"}}
+SETUP = {"nodes": 2, "preempt_max": 0.0002, "options": {"herd-protect": "ruled*"}}
 
 
 def play(s):
