@@ -204,6 +204,16 @@ static void on_told(void *arg, uint32_t ms)
     a->changed(a);
 }
 
+/* A whole timeout at another node may look slightly shorter here, because each node rounds its own clock. The
+ * next request must not wait there all over again. */
+static bool has_no_budget(const struct exec *x)
+{
+    enum { ROUNDING_MS = 2 };
+    span limit = {(int64_t)option_live(x->options, cluster_forward_timeout) - ROUNDING_MS};
+
+    return wait_budget_is_charged(x) && !wait_budget_allows(x, x->steady, limit);
+}
+
 struct call_options ask_options(const struct exec *x, struct ask *a, enum peer_kind kind)
 {
     const struct session *s = x->session;
@@ -223,7 +233,7 @@ struct call_options ask_options(const struct exec *x, struct ask *a, enum peer_k
                              .arg = a};
 
     if (x->asked != NULL || !wait_budget_is_full(&s->budget))
-        o.marks = wait_budget_is_spent(x) ? PEER_NO_BUDGET : 0;
+        o.marks = has_no_budget(x) ? PEER_NO_BUDGET : 0;
     if (x->asked != NULL) {
         o.hops = (uint8_t)((x->asked->header.flags & PEER_HOPS) + 1);
         o.asker = places_asker(x);
