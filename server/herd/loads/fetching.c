@@ -703,12 +703,14 @@ static void measure(struct row *r, const struct fetching_by *by, bool twice, str
     }
 }
 
-/* Returns true if the value may be a stale one whose miss is forgotten. Then it is no sign of a pool. */
-static bool may_be_forgotten(const struct fetching *f, const struct fetching_by *by)
+/* Returns true if the value may be a stale one whose client is forgotten. Then it is no sign of a pool. */
+static bool may_be_forgotten(const struct fetching *f, const struct row *r, const struct fetching_by *by,
+                             enum load_state state)
 {
     struct forgotten_load load = forgotten_find(f->forgotten, by->key, false, by->now);
 
-    return !by->copies && load.until.ms != 0 && (load.is_deleted || fetching_was_dropped(by, load.drops));
+    return (state == LOAD_STALE && row_age(r->sent[0].ms, by->now) >= by->lost_after.ms) ||
+           (load.until.ms != 0 && (load.is_deleted || fetching_was_dropped(by, load.drops)));
 }
 
 /* Says what a value shows about a lock; see own_lock.h. */
@@ -748,7 +750,7 @@ struct fetching_value fetching_stored(struct fetching *f, const struct fetching_
         return v;
     CHECK(r != NULL && row_fetches(r) > 0);
     small_herds_note_value(&f->rows->small_herds, by);
-    if (v.sample.unmatched && !may_be_forgotten(f, by))
+    if (v.sample.unmatched && (by->copies || !may_be_forgotten(f, r, by, v.state)))
         pools_mark(f->pools, by->client, POOLS_UNMATCHED);
     own = row_find_sent(r, by->client);
     v.sample.took.ms = row_age(r->missed_ms, by->now);

@@ -25,7 +25,7 @@ def refuses_only_stale(reader, writer, kind):
 
 
 def play(s):
-    reader = s.client(1)
+    reader, slow = s.client(1), s.client(1)
     for _ in range(20):  # the node learns that flags are rarely stored, and that reports are quick
         s.read(1, ("flag:%d" % s.weather.plan.random.getrandbits(40) for _ in range(20)))
         reader("MGET", *keys_of("report"))
@@ -33,15 +33,16 @@ def play(s):
         reader("DEL", *keys_of("report"))
         sleep(0.5)
     reader("MGET", *keys_of("flag"), *keys_of("report"))
+    slow("MGET", *keys_of("overdue"))  # these loads stay in the table, but without their client
     sleep(5)
     s.ask(1, "DEL", *keys_of("report"))
-    s.ask(1, "INVALIDATE", "TAG", "flag", "report")
+    s.ask(1, "INVALIDATE", "TAG", "flag", "report", "overdue")
+    assert stored(slow, "overdue") == 0
     for kind in "flag", "report":
         refuses_only_stale(reader, reader, kind)
 
     for kind in "page", "tag", "prefix", "key", "session":
         reader("MGET", *keys_of(kind))
-    slow = s.client(1)
     slow("MGET", *keys_of("reread"))
     sleep(0.1)
     flood(s, "page", 30000)
@@ -49,7 +50,8 @@ def play(s):
                    ["INVALIDATE", "TAG", "tag"], ["INVALIDATE", "PREFIX", "prefix:", "unread:"]])
     for kind in "page", "tag", "prefix", "key":
         refuses_only_stale(reader, s.client(1), kind)
-    assert stored(reader, "session") == 20 and stored(reader, "unread") == 20
+    assert stored(reader, "session") == 20
+    assert stored(reader, "unread") >= 19  # the Bloom filter may have a false positive
     s.ask(1, "INVALIDATE", "TAG", "reread")
     reader("MGET", *keys_of("reread"))
     assert stored(slow, "reread") == 0, "stale values were taken for those of a pool"
