@@ -16,11 +16,12 @@ def play(s):
     s.until_voting()
     subscribers, publisher = {k: s.client(k) for k in (1, 2, 3)}, s.client(1)
     for k, subscriber in subscribers.items():
-        assert subscriber("SUBSCRIBE", "once") == ["subscribe", "once", 1]
-        assert publisher("PUBLISH", "once", "x") == 1
-        assert subscriber.receive() == ["message", "once", "x"]
-        subscriber("UNSUBSCRIBE")
-        assert publisher("PUBLISH", "once", "x") == 0
+        once = "once:%d" % k  # messages for the previous channel may still be on their way
+        assert subscriber("SUBSCRIBE", once) == ["subscribe", once, 1]
+        assert publisher("PUBLISH", once, "x") == 1
+        assert subscriber.receive() == ["message", once, "x"]
+        assert subscriber("UNSUBSCRIBE") == ["unsubscribe", once, 0]
+        assert publisher("PUBLISH", once, "x") == 0
         with s.within(0.2):
             subscriber.pipeline([["SUBSCRIBE", "news"], ["PSUBSCRIBE", "n*"], *(["SSUBSCRIBE", n] for n in range(100))])
     expect(s, 6, "PUBLISH", "news", "x")
