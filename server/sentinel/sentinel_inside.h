@@ -16,6 +16,7 @@ struct sentinel {
     struct sentinel_nodes nodes; /* the living ones. There are none without a cluster */
     uint64_t followed;           /* the version of the routes from which they come */
     struct election election;
+    uint64_t term; /* serving_term() at the last turn of the election */
     bool names_master;
     struct sentinel_node master; /* a copy of the node that this one names, or has named last */
     uint64_t switches;

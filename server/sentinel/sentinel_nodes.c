@@ -321,6 +321,7 @@ static bool list_nodes(struct server *server, struct sentinel *s, const struct r
 static void follow(struct worker *w, struct sentinel *s, const struct routes *r, bool has_quorum)
 {
     struct server *server = w->server;
+    uint64_t term = serving_term(&server->serving);
     struct election_state state = {.has_quorum = has_quorum,
                                    .stops = control_drains(server->control),
                                    .now = w->steady,
@@ -331,6 +332,10 @@ static void follow(struct worker *w, struct sentinel *s, const struct routes *r,
                   list_nodes(server, s, r);
 
     state.is_list_stale = r->version != s->followed;
+    /* After a freeze, the quorum may be back before this thread has seen it go. */
+    if (term != s->term)
+        election_turn(&s->election, s->nodes, &(struct election_state){.now = state.now});
+    s->term = term;
     election_turn(&s->election, s->nodes, &state);
     name_master(server, s);
     for (size_t i = 0; is_new && i < before.len; i++) {

@@ -25,7 +25,8 @@ static void look(struct exec *x, struct sight *v)
     own_place(x, &v->place);
     v->stops = control != NULL && control_drains(control);
     pthread_mutex_lock(&s->lock);
-    v->is_cut_off = control != NULL && !(s->names_master && sentinel_has_quorum(x->server));
+    v->is_cut_off = control != NULL && !(s->names_master && sentinel_has_quorum(x->server) &&
+                                         s->term == serving_term(&x->server->serving));
     v->nodes = s->nodes.len > 1 ? s->nodes.all : &s->alone;
     v->master = s->nodes.len > 1 && s->master.ports.master != 0 ? &s->master : &s->alone;
     v->len = s->nodes.len > 1 ? s->nodes.len : 1;
