@@ -14,12 +14,13 @@ def play(s):
         s.configure(k, "maxmemory", "4mb")
     room.store(s, 1, s.some_keys_of(1, 1200, "kept:large:"), 20000)
     s.until(lambda: s.nodes.protection(1)["unprotected_reason"] == "no-room", 5)
+    slots = sum(last - first + 1 for first, last, k in s.nodes.holders(1) if k == 1)
     s.nodes.kill(1)
     with s.within(33):
         sleep(20)
         for k in 2, 3:
             text = s.info(k, "cluster_unserved0")
-            assert re.fullmatch(r"5\d{3} slots wait for their holder .* up to 1[0-3] s more. Then they begin empty", text), text
+            assert re.fullmatch(f"{slots} slots wait for their holder .* up to 1[0-3] s more. Then they begin empty", text), text
         sleep(8)
         assert not s.agree() and s.logged("event=holder_awaited")
         s.until_agreed()
