@@ -300,14 +300,15 @@ static bool may_return(struct voter_state *s, const struct grant_entry *e, uint6
 }
 
 /* Returns true if a standby's claim is still open, and the request may come from the former holder. If the
- * former entry had no vouch, any node may be that holder. */
+ * former entry had no vouch, any node may be that holder. While the standby renews its grant, no other node
+ * learns its data epoch either, because it would outbid the standby at a voter that has missed a fence. */
 static bool awaits_claim(const struct voter_state *s, const struct grant_entry *e, uint64_t asker,
                          const struct grant_request *q, int64_t now)
 {
     bool is_open = now < e->claim_us || (e->claim_us != 0 && is_taken_over(s, 0, e->holder, now));
 
     return is_open && e->until_us > e->before_us && !q->serving && q->copied.number == 0 &&
-           (!e->former.vouches || asker == e->former.holder ||
+           (now < e->until_us || !e->former.vouches || asker == e->former.holder ||
             data_epoch_continues(&q->data_epoch, &e->former.data_epoch));
 }
 
