@@ -5,7 +5,7 @@ from machine import sleep
 from scenarios.common import standbys
 
 SETUP = {"options": standbys.OPTIONS, "sync_time": 0.005}
-SCHEDULES = 2
+SCHEDULES = 4
 
 
 def play(s):
