@@ -17,6 +17,7 @@ def play(s):
         assert client.pipeline([["SET", key, "value"], ["WAIT", 1, 0]]) == ["OK", 1]
         return s.info(asker, "cluster_standby_asked") - before
 
-    assert questions_after(at_home) == 1
+    bits = {k: int(s.ask(k, "CLUSTER", "MYID"), 16) % 64 for k in s.nodes.running() if k != asker}  # protection_news_bit()
+    assert questions_after(at_home) == list(bits.values()).count(bits[home])
     s.ask(joint, *standbys.at_joint_node("return redis.call('SET', KEYS[1], 1)", key))
     assert questions_after(key) == 3
