@@ -87,7 +87,7 @@ bool standby_manifest_entry(struct server *server, const struct node_process *de
 
     if (!close_replica(server, dead, granule, out, flushed))
         return false;
-    if (memchr(flushed, true, sizeof flushed) == NULL)
+    if (memchr(flushed, 1, sizeof flushed) == NULL)
         return true;
     for (unsigned db = 0; db < STORE_DATABASES_MAX; db++)
         out->lacks_flush |= flushed[db] && !standby_has_flushed(server, db, granule, TRANSFER_DONOR);
