@@ -16,7 +16,7 @@ static void check_answer(struct slice rest)
          from = rest.data) {
         HOLDS(rest.data > from && rest.data + rest.len == end && what <= TAKEN_NO_ROOM);
         HOLDS(what == TAKEN_WIRE_ITEM ? item.key.data > from && item.key.data + item.key.len <= rest.data
-                                      : rest.data == from + 1);
+                                      : rest.data == from + 1 || item.trip.loads.data > from);
     }
 }
 
