@@ -81,7 +81,7 @@ def workers():
 def producers():
     """Requests that add data are refused before they change anything."""
     old, new, large = key(), key(), value(100000)
-    ask("SET", old, 1)
+    assert (reply := ask("SET", old, 1)) == "OK", reply
     overfill()
     for reply in (
             ask("MSET", old, 2, new, large),
@@ -90,7 +90,7 @@ def producers():
             ask.transaction(("DEL", old), ("SET", new, large)),
             ask.transaction(("INCR", old), ("RPUSH", new, large))):
         assert is_oom(reply), reply
-        assert ask("MGET", old, new) == ["1", None]
+        assert (values := ask("MGET", old, new)) == ["1", None], (reply, str(values)[:80])
     replies = ask.transaction(("EVAL", "redis.call('SET', KEYS[1], ARGV[1])", 1, new, large), ("DEL", old), ("GET", old))
     assert is_oom(replies[0]) and is_oom(replies[1]) and replies[2] == "1", replies
     assert ask.transaction(("DEL", old), ("EVAL", "return redis.call('SET', KEYS[1], ARGV[1])", 1, new, large)) == [1, "OK"]
