@@ -39,7 +39,7 @@
  * (9) In a split vote, neither node gets a majority. A standby that gives up without having served
  * *withdraws* its claim, and the voter restores its former entry, as if the standby's requests had been lost.
  * While the claim may be open, the voter does not answer the former holder, because a refusal would make that
- * node drop its items.
+ * node drop its items. While the grant to the standby runs, nodes without a replica get no refusal either.
  * (10) A voter with a vote file sends a grant only when the entry's holder and data epoch are synced to disk.
  * To the others, its crash then looks like a pause in which it has missed some requests. A new vouch is
  * written at once, too, but no answer waits for it, because a file without it only claims less.
