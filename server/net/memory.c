@@ -356,18 +356,37 @@ struct memory_heap memory_heap_measured(void)
     return measured.heap;
 }
 
+/* Reads the heap and the store, and returns the largest rounding of blobs that it has seen.
+ *
+ * Blobs that come or go between the two readings would be mistaken for other memory. After FLUSHALL, the
+ * empty store would then have no room until the next tick. So such a reading is repeated. */
+static uint64_t read_heap_and_store(struct server *server, struct memory_heap *heap,
+                                    struct store_stats *stats)
+{
+    enum { TRIES = 4, TOLERATED_PART = 64 /* of the limit */ };
+    uint64_t tolerated = server_memory_limit(&server->options) / TOLERATED_PART;
+
+    for (unsigned tries = 1;; tries++) {
+        uint64_t before = blob_bytes_total(), rounding = blob_bytes_rounding(), after;
+
+        memory_heap(heap);
+        rounding = larger(rounding, blob_bytes_rounding());
+        store_stats(server->store, stats);
+        after = blob_bytes_total();
+        if (larger(minus(before, after), minus(after, before)) <= tolerated || tries == TRIES)
+            return rounding;
+    }
+}
+
 /* Another thread may move or store a huge value meanwhile. If its bytes counted twice, even for a moment,
  * many items would be evicted in vain. So the deductions are read before and afterwards. */
 void memory_measure(struct server *server)
 {
     uint64_t becoming = atomic_load_explicit(&server->becoming_values, memory_order_relaxed);
-    uint64_t rounding = blob_bytes_rounding(), used, other;
     struct store_stats stats;
     struct memory_heap heap;
+    uint64_t rounding = read_heap_and_store(server, &heap, &stats), used, other;
 
-    memory_heap(&heap);
-    rounding = larger(rounding, blob_bytes_rounding());
-    store_stats(server->store, &stats);
     other = minus(heap.active,
                   heap_of_store(&stats) + minus(rounding, blob_bytes_rounding()) + still_untouched(server));
     other += stats.note_bytes + pack_buffers_bytes();

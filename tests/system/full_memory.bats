@@ -23,6 +23,12 @@ play()
     play job: workers producers flags overdraft endless racing
 }
 
+# bats test_tags=extended
+@test "a full node accepts writes right after FLUSHALL" {
+    start_node --maxmemory 64mb --pack no --maxmemory-policy noeviction --threads 4 --hz 100 --self-check no
+    play job: flushing
+}
+
 @test "with a volatile policy and nothing to evict, no request stops half way" {
     start_node --maxmemory 16mb --pack no --maxmemory-policy volatile-lru
     play job: workers producers flags

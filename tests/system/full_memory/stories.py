@@ -217,6 +217,13 @@ def fields():
     assert set(ask("HTTL", hash_key, "FIELDS", len(names), *names)) == {-1}
 
 
+def flushing():
+    """All memory is free right after FLUSHALL, even if the node was measuring its heap meanwhile."""
+    for client in [connect() for _ in range(4)] * 40:  # only one of the workers measures
+        replies = client.pipeline([("FLUSHALL",)] + [("SETRANGE", key(), 200000, "x") for _ in range(200)])
+        assert set(map(str, replies)) == {"OK", "200001"}
+
+
 def steps():
     """A large set grows in small steps."""
     members = key()
