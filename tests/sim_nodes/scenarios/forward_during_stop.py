@@ -1,5 +1,6 @@
 """A node that stops waits for the last replies of other nodes, and reports no key as missing."""
-SETUP = {"options": {"cluster-drain-timeout": 0, "cluster-forward-timeout": 60000, "shutdown-timeout": 2}}
+SETUP = {"options": {"cluster-drain-timeout": 0, "cluster-forward-timeout": 60000, "cluster-hold-ms": 60000,
+                     "shutdown-timeout": 2}}
 
 
 def ask_and_stop(s, k, keys, calls):
