@@ -2,7 +2,8 @@
 from machine import sleep
 from scenarios.common.herds import READERS, Pool, herd
 
-SETUP = {"nodes": 1, "has_journal": True, "options": {"herd-protect": "page:*"}}  # without a cluster, a freeze drops nothing
+# Without a cluster, a freeze drops nothing.
+SETUP = {"nodes": 1, "has_journal": True, "options": {"herd-protect": "page:* reload off"}}
 DAY = 24 * 3600
 
 
