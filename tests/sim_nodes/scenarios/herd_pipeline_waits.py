@@ -12,7 +12,10 @@ def play(s):
     for *homes, other in itertools.product(pages, repeat=3):
         keys, reader = [next(pages[k]) for k in homes], s.memcached_client(1)
         assert loader("MGET", *keys) == [None, None]
-        reader.write(" ".join(["get", *keys, s.key_of(other)]), "version")
+        request = " ".join(["get", *keys, s.key_of(other)])
+        with s.frozen(1):  # the network may split the write, and a piece that came later would end the wait
+            reader.write(request, "version")
+            sleep(0.002)
         sleep(3)
         for key in keys:
             assert loader("SET", key, "page") == "OK"
