@@ -8,7 +8,7 @@ def play(s):
     s.ask(3, "MSET", *(word for key in keys for word in (key, "x" * 200)))
     s.until(lambda: s.nodes.figures(1)["seats_vouching"] == "3" and "cluster_consistency" in s.log_of(1), look=0.1)
     s.nodes.start(4)
-    s.until_logged(3, "cause=yielded")
+    s.until_logged(3, "slots_lost=")
     for k in s.nodes.places:
         s.nodes.stop(k)
     s.start_all_again()

@@ -17,7 +17,7 @@ def play(s):
 
     done = s.meanwhile(counts)
     s.nodes.start(4)
-    s.until_logged(1, "cause=yielded")
+    s.until_logged(1, "slots_lost=")
     sleep(0.9)  # the granules with these keys have stayed, and would be claimed again in a moment
     with s.routes([(4, 1), (4, 2), (4, 3)], latency=0.1):  # so that the other nodes claim their granules first
         s.weather.stop([1])

@@ -11,7 +11,7 @@ def play(s):
     s.start(3)
     sleep(0.3)
     with s.cut([3], [1]):
-        s.until_logged(2, "cause=yielded")
+        s.until_logged(2, "slots_lost=")
         with s.within(6):
             assert "CLUSTERDOWN" in s.error_of(2, "EVAL", "return 1", len(keys), *keys)
         clients = [s.client(2) for _ in keys]

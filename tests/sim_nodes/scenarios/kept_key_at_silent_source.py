@@ -11,7 +11,7 @@ def play(s):
     for key in queues:
         first("RPUSH", key, "x" * 30000)
     s.nodes.start(4)
-    s.until_logged(1, "cause=yielded")
+    s.until_logged(1, "slots_lost=")
     sleep(0.1)  # until node 4 has the serving leases
     taken = {key for key, _ in zip(s.keys_of(4), range(1000))}
     moving = [key for key in queues if key in taken][:20]

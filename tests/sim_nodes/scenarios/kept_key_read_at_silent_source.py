@@ -19,7 +19,7 @@ def play(s):
     keys = s.some_keys_of(1, 400)
     s.pipeline(1, (["SADD", key, "x" * 30000] for key in keys))
     s.nodes.start(4)
-    s.until_logged(1, "cause=yielded")
+    s.until_logged(1, "slots_lost=")
     sleep(0.1)  # until node 4 has the serving leases
     taken = set(s.some_keys_of(4, 1000))
     calls = [kind(key) for kind, key in zip(KINDS * 10, (key for key in keys if key in taken))]

@@ -9,7 +9,7 @@ def play(s):
     s.store(1, s.some_keys_of(1, 400, "kept:"), "x" * 30000)
     before = {prefix: set(s.some_keys_of(1, 100, prefix)) for prefix in ("kept:late:", "key:")}
     s.nodes.start(4)
-    s.until_logged(1, "cause=yielded")
+    s.until_logged(1, "slots_lost=")
     sleep(0.1)  # until node 4 has the serving leases
     # Only node 1 knows that these keys do not exist. Keys with an item may already have arrived.
     kept, cached = (next(key for key in s.keys_of(4, prefix) if key in keys) for prefix, keys in before.items())

@@ -16,7 +16,7 @@ def play(s):
     s.store(3, [key], "value")
     os.remove(s.nodes.vote_file(1))
     s.start(1)
-    s.until_logged(3, "cause=yielded")
+    s.until_logged(3, "slots_lost=")
     with s.cut([2]):
         s.until(lambda: s.info(1, "cluster_granules_held") > 0, look=0.1)
         for request in ["EXPIRE", key, 3600], ["GET", key], ["EVAL", "return 1", 1, key]:
