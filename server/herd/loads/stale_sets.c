@@ -22,6 +22,11 @@ span stale_horizon(const struct row *r, const struct fetching_by *by)
     return (span){ms > by->lost_after.ms ? ms : by->lost_after.ms};
 }
 
+bool stale_awaits_tags(const struct row *r)
+{
+    return r->stale.lacks_drops && !r->copies && !(r->stale.old > 0 && r->stale.copies);
+}
+
 static bool is_deleted_by_another(const struct stale_guard *g, const struct fetching_by *by)
 {
     return g->deleter != 0 && g->deleter != pools_client(by->client);
@@ -90,6 +95,7 @@ void stale_catch_up(struct row *r, const struct fetching_by *by, uint16_t flushe
 {
     struct stale_guard *g = &r->stale;
     int64_t idle_ms = since(by->now, r->last_miss).ms;
+    bool keeps_overdue = stale_awaits_tags(r);
     unsigned dropped;
 
     if (g->flushes != flushes)
@@ -106,7 +112,7 @@ void stale_catch_up(struct row *r, const struct fetching_by *by, uint16_t flushe
         r->lock_passed = false;
         addresses_deleted(&g->addresses);
     }
-    if (g->old > 0 && row_age(g->old_ms, by->now) >= stale_horizon(r, by).ms) {
+    if (g->old > 0 && !keeps_overdue && row_age(g->old_ms, by->now) >= stale_horizon(r, by).ms) {
         g->old = g->equal = 0;
         g->mixed = g->refuses = false;
     }
