@@ -1,6 +1,7 @@
 """A late fill is also refused if the miss was only reported because a node did not answer. The MGET takes the way
 through the third node, because the direct link has been silent."""
-SETUP = {"options": {"herd-protect": "page:* lease 600000", "lease-max-ms": 600000, "cluster-forward-timeout": 300}}
+SETUP = {"options": {"herd-protect": "page:* lease 600000", "lease-max-ms": 600000, "cluster-forward-timeout": 300,
+                     "cluster-hold-ms": 290}}
 KEYS = ["page:%d" % n for n in range(40)]
 
 
