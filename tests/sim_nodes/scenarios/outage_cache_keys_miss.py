@@ -38,3 +38,5 @@ def play(s):
     s.until_voting()
     for victim, fault in enumerate(outages.FAULTS, 1):
         ride_through(s, victim, fault)
+        if fault == "freeze":
+            sleep(1)  # the thawed node has lost its quorum, and would wait 8 s for a node that vanishes before its roll call
