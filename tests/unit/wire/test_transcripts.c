@@ -761,16 +761,20 @@ static void start_both(struct play *play, const char *dir)
 
     peer_init(&play->corral, "corral", corrald_path[0] != '\0');
     peer_init(&play->redis, "redis", redis_path[0] != '\0');
+    /* On a busy machine, any command may be slow. It must not get into the slow log by chance. */
+    char slow[] = "--slowlog-log-slower-than", never[] = "1000000000";
+
     if (play->corral.present) {
-        char *argv[] = {corrald_path,   "--port", NULL, "--memcache-port", "0", "--threads", "2",
-                        "--self-check", "yes",    NULL};
+        char *argv[] = {corrald_path, "--port",    NULL,  "--memcache-port",
+                        "0",          "--threads", "2",   "--self-check",
+                        "yes",        slow,        never, NULL};
 
         spawn_server(&play->corral.process, argv, 2, path_in(log, dir, "corral.log"));
         begin_declarations(play->corral.process.port);
     }
     if (play->redis.present) {
-        char *argv[] = {redis_path, "--port",       NULL, "--bind", "127.0.0.1", "--save",
-                        "",         "--appendonly", "no", "--dir",  NULL,        NULL};
+        char *argv[] = {redis_path,     "--port", NULL,    "--bind", "127.0.0.1", "--save", "",
+                        "--appendonly", "no",     "--dir", NULL,     slow,        never,    NULL};
 
         argv[10] = (char *)(uintptr_t)dir;
         spawn_server(&play->redis.process, argv, 2, path_in(log, dir, "redis.log"));
