@@ -35,6 +35,17 @@ void exec_park_look(struct exec *x, span most, instant look)
     s->parked = PARK_WAITING;
 }
 
+void exec_extend_after_fill(struct exec *x)
+{
+    struct session *s = x->session;
+
+    if (!(s->holding & HOLDS_FILL) || s->waits_for != NULL ||
+        (s->outcome != PARK_WOKEN && s->outcome != PARK_TIMED_OUT))
+        return;
+    s->outcome = PARK_WOKEN;
+    s->park_until = after(x->steady, (span){option_live(x->options, cluster_forward_timeout)});
+}
+
 bool exec_park_early(struct exec *x, span most, instant look, const char *waits_for)
 {
     struct session *s = x->session;

@@ -32,6 +32,10 @@ void exec_park_look(struct exec *x, span most, instant look);
 /* For a request that has changed nothing yet, so that it may wait even if it is EXEC. Does the same as
  * exec_park_look() if the request may still wait, and returns false otherwise. */
 bool exec_park_early(struct exec *x, span most, instant look, const char *waits_for);
+/* Call this if a request lacks keys. If it has just waited for a fill, they may have left meanwhile. That
+ * wait must not use up the time for getting them back, so its limit becomes cluster-forward-timeout from now
+ * on, even if it has timed out. */
+void exec_extend_after_fill(struct exec *x);
 static inline enum park_outcome exec_outcome(const struct exec *x)
 {
     return x->session->outcome;

@@ -208,9 +208,14 @@ static span max_wait_of(struct exec *x, const struct command *c, const struct re
  * long, it is refused. */
 static void joint_wait(struct exec *x, const struct command *c, const struct request *rq)
 {
-    span most =
-        wait_is_wanted(c, rq) ? wait_for_keys(c, rq, (span){JOINT_CONNECT_MS}) : max_wait_of(x, c, rq);
+    span most;
 
+    if (wait_is_wanted(c, rq)) {
+        most = wait_for_keys(c, rq, (span){JOINT_CONNECT_MS});
+    } else {
+        exec_extend_after_fill(x);
+        most = max_wait_of(x, c, rq);
+    }
     if (exec_park_early(x, most, after(x->steady, (span){JOINT_LOOK_MS}), "another-node")) {
         counter_add(x->counters, joint_waits, exec_outcome(x) == PARK_FRESH);
         return;

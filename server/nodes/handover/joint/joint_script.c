@@ -230,14 +230,26 @@ bool joint_has_links(struct worker *w)
     return !joint_is_connecting(w, INT64_MAX) && w->links->ending == 0;
 }
 
+/* Returns how long a script may wait in all. The time that it has waited for a fill comes on top. */
+static span restart_limit(const struct exec *x)
+{
+    const struct session *s = x->session;
+    int64_t usual = option_live(x->options, cluster_forward_timeout), ms = 0;
+
+    if (s->outcome == PARK_WOKEN && (s->holding & HOLDS_FILL))
+        ms = since(s->park_until, s->parked_first).ms;
+    return (span){ms > usual ? ms : usual};
+}
+
 /* Lets the script start again from its beginning, after this time. */
 static bool start_again(struct exec *x, span pause)
 {
     bool restarts = x->restarts, may;
 
     x->restarts = true;
+    exec_extend_after_fill(x);
     if ((may = exec_may_wait_for_fill(x) && !session_waits_no_more(x->session))) {
-        exec_park_look(x, (span){option_live(x->options, cluster_forward_timeout)}, after(x->steady, pause));
+        exec_park_look(x, restart_limit(x), after(x->steady, pause));
         x->session->waits_for = "another-node";
     }
     x->restarts = restarts;
@@ -474,6 +486,8 @@ enum joint_bring joint_bring(struct exec *x, const struct command *c, const stru
     else if (node != ROUTE_HERE && restarts)
         return go_to_joint_node(x, is_for_tag);
     counter_add(x->counters, joint_undeclared, 1);
+    if (restarts)
+        exec_extend_after_fill(x);
     if (restarts && has_waited_enough(x, c, rq)) {
         if (try_to_bring(x, c, rq, ahead, rest))
             return JOINT_BROUGHT;
