@@ -35,12 +35,21 @@ void exec_park_look(struct exec *x, span most, instant look)
     s->parked = PARK_WAITING;
 }
 
+/* If another node or CLIENT UNBLOCK has ended the wait early, the request must not run later. */
+static bool may_wait_again(const struct exec *x)
+{
+    const struct session *s = x->session;
+
+    if (s->outcome != PARK_TIMED_OUT)
+        return s->outcome == PARK_WOKEN;
+    return !is_before(x->steady, s->park_until) || (x->asked == NULL && s->multiplexes);
+}
+
 void exec_extend_after_fill(struct exec *x)
 {
     struct session *s = x->session;
 
-    if (!(s->holding & HOLDS_FILL) || s->waits_for != NULL ||
-        (s->outcome != PARK_WOKEN && s->outcome != PARK_TIMED_OUT))
+    if (!(s->holding & HOLDS_FILL) || s->waits_for != NULL || !may_wait_again(x))
         return;
     s->outcome = PARK_WOKEN;
     s->park_until = after(x->steady, (span){option_live(x->options, cluster_forward_timeout)});
