@@ -224,11 +224,14 @@ bool inbound_is_served(struct worker *w, struct session *s)
     return served;
 }
 
-/* Returns true if this node has passed on BLPOP or a similar request to the node that has its key now. Only
- * that node knows whether an element was taken for it. */
+/* Returns true if this node has passed a request on to the node that has its key now, and that node must end
+ * its wait. Only it knows whether an element was taken for a BLPOP, and only it can answer a read that waits
+ * for a fill. */
 static bool waits_elsewhere(const struct session *s)
 {
-    return s->queue != NULL && (queue_first(s)->row->flags & CMD_BLOCKING);
+    const struct forward *f = queue_first(s);
+
+    return f != NULL && ((f->row->flags & CMD_BLOCKING) || (f->ask->waits_there && f->ask->call->yields));
 }
 
 /* Handles one frame from another node. Requests are only added to the batch here, and executed together. */
