@@ -228,11 +228,15 @@ bool leases_need_us(struct cluster *c)
     sets = &c->leases->terms.sets;
     for (unsigned s = 0; s < c->leases->record.count; s++) {
         const struct record *r = leases_who_has(c, s);
+        int64_t lag_us = c->leases->other_us[s], lease_us = c->options.lease_us;
+        /* A voter that saved the record late has lost its vouches, and may need two syncs to renew them. */
+        bool lags = lag_us > c->leases->terms.adopted_us + lease_us && cluster_now(c) < lag_us + 3 * lease_us;
+
         if (r == NULL || node_id_equals(&r->id, &c->self))
             continue;
         others |= 1U << s;
         staying |= (uint32_t)stays(c, r) << s;
-        settled |= (uint32_t)leases_voter_stays(c, s) << s;
+        settled |= (uint32_t)(leases_voter_stays(c, s) && !lags) << s;
     }
     if (leading_hands_over(c) || (voters_are_enough(sets, others) && !voters_are_enough(sets, settled)))
         return true;
