@@ -209,11 +209,10 @@ static struct row *begin(struct fill_profiles *table, struct prefix prefix)
 {
     struct place p = place_of(prefix);
     struct stripe *s = &table->stripes[p.set % STRIPES];
-    struct row *set = table->rows[p.set], *r;
+    struct row *set = table->rows[p.set];
     int way;
 
     pthread_mutex_lock(&s->lock);
-    s->notes++;
     way = way_of(table, p);
     if (way < 0) {
         way = 0;
@@ -224,10 +223,9 @@ static struct row *begin(struct fill_profiles *table, struct prefix prefix)
         forget(&set[way]);
         atomic_store_explicit(&set[way].tag, p.tag, memory_order_relaxed);
     }
-    r = &set[way];
-    r->stripe = s;
-    r->noted = s->notes;
-    return r;
+    set[way].stripe = s;
+    set[way].noted = ++s->notes;
+    return &set[way];
 }
 
 /* As long as few misses are judged, the latest ones count, too, except those of one load. Misses of the same

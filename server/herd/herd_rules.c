@@ -22,7 +22,7 @@ __attribute__((format(printf, 3, 4))) static bool refuse(char *why, unsigned num
 enum { QUOTED_MAX = 40 };
 #define QUOTED(s) (int)((s).len < QUOTED_MAX ? (s).len : QUOTED_MAX), (const char *)(s).data
 
-/* Each setting is a uint32_t in the rule. It is a time, unless it has words. */
+/* Each setting is a uint32_t in the rule. It is a time, unless it has words or is `fetches`. */
 #define AT(field) offsetof(struct herd_rule, field)
 enum { WORDS_MAX = 3 };
 static const struct setting {
@@ -40,6 +40,7 @@ static const struct setting {
     {"pool", AT(has_pool), .choices = "auto or large", {"auto", "large"}},
     {"addresses", AT(fixed_addresses), .choices = "any or fixed", {"any", "fixed"}},
     {"deletes", AT(soft_deletes), .choices = "hard or soft", {"hard", "soft"}},
+    {"fetches", AT(fetches), .max = LIMIT_MAX},
 };
 
 static const struct setting *find_setting(struct slice word)
@@ -61,7 +62,11 @@ static bool set_field(struct herd_rule *rule, const struct setting *s, struct sl
             n++;
         if (n == WORDS_MAX)
             return refuse(why, number, "%s is %s, not '%.*s'", s->name, s->choices, QUOTED(value));
+    } else if (s->at == AT(fetches) && slice_is(value, "auto")) {
+        n = LIMIT_AUTO;
     } else if (!slice_to_i64(value, &n) || n < s->min || n > s->max) {
+        if (s->at == AT(fetches))
+            return refuse(why, number, "fetches is auto or 0 to %d, not '%.*s'", LIMIT_MAX, QUOTED(value));
         return refuse(why, number, "%s takes %u to %u milliseconds, not '%.*s'", s->name, s->min, s->max,
                       QUOTED(value));
     }
@@ -69,25 +74,11 @@ static bool set_field(struct herd_rule *rule, const struct setting *s, struct sl
     return true;
 }
 
-static bool set_fetches(struct herd_rule *rule, struct slice value, unsigned number, char *why)
-{
-    int64_t n;
-
-    if (slice_is(value, "auto")) {
-        rule->fetches = LIMIT_AUTO;
-        return true;
-    }
-    if (!slice_to_i64(value, &n) || n < 0 || n > LIMIT_MAX)
-        return refuse(why, number, "fetches is auto or 0 to %d, not '%.*s'", LIMIT_MAX, QUOTED(value));
-    rule->fetches = (uint32_t)n;
-    return true;
-}
-
 static bool set(struct herd_rule *rule, struct slice name, struct slice value, unsigned number, char *why)
 {
     const struct setting *s = find_setting(name);
 
-    if (s == NULL && !slice_is(name, "fetches"))
+    if (s == NULL)
         return refuse(
             why, number,
             "'%.*s' is none of park, lease, grace, early, reload, lock, pool, addresses, deletes and fetches",
@@ -95,7 +86,7 @@ static bool set(struct herd_rule *rule, struct slice name, struct slice value, u
     if (value.len == 0)
         return refuse(why, number, "'%.*s' needs a value", QUOTED(name));
     rule->names_park |= slice_is(name, "park");
-    return s != NULL ? set_field(rule, s, value, number, why) : set_fetches(rule, value, number, why);
+    return set_field(rule, s, value, number, why);
 }
 
 static bool parse_rule(struct herd_rule *rule, struct slice glob, const char **text, unsigned number,

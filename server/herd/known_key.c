@@ -39,7 +39,7 @@ struct tally *herd_tally(struct server *server, struct slice name)
 bool known_find(const struct exec *x, const struct key *key, struct known *k)
 {
     const struct herd_rules *rules = herd_rules_now(x->server);
-    struct slice name = {key->data, key->len};
+    struct slice name = key_slice(key);
 
     k->rule = rules != NULL ? rules_find(rules, name) : NULL;
     if ((k->rule == NULL && rules != NULL && !rules->automatic) || store_keeps(x->store, key->db, name))

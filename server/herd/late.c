@@ -375,8 +375,7 @@ static bool comes_from_client(const struct key *key)
 
 static bool carries_over(const struct store_edit *before, const struct store_value *value)
 {
-    return before->found && value->expires.ms == before->expires.ms && value->herd.grace_ms == 0 &&
-           !value->sets_expiry;
+    return before->found && value->expires.ms == before->expires.ms && !value->sets_expiry;
 }
 
 /* Returns the duration of the fetch for the eviction policy. It was measured by the client with the token, by

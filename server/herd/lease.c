@@ -3,7 +3,6 @@
 #include <pthread.h>
 #include <stdatomic.h>
 #include <sys/random.h>
-#include <time.h>
 
 #include "server/base/check.h"
 
@@ -53,11 +52,8 @@ static void seed_tokens(void)
 {
     uint64_t seed = 0;
 
-    if (getrandom(&seed, sizeof seed, GRND_NONBLOCK) != sizeof seed) {
-        struct timespec t;
-        clock_gettime(CLOCK_REALTIME, &t);
-        seed = scatter((uint64_t)t.tv_sec << 32 ^ (uint64_t)t.tv_nsec);
-    }
+    if (getrandom(&seed, sizeof seed, GRND_NONBLOCK) != sizeof seed)
+        seed = scatter((uint64_t)clock_now_us());
     atomic_store_explicit(&tokens_seed, seed, memory_order_relaxed);
 }
 
@@ -125,17 +121,14 @@ enum lease_answer lease_take(struct store_edit *e, uint32_t length_ms, uint64_t 
 {
     struct store_herd lease = new_lease(e, length_ms);
     enum lease_state state = lease_state(e);
-    enum store_status status;
 
     if (lease_is_out(e))
         return LEASE_HELD;
     if (is_typed(e))
         return LEASE_NO_ROOM;
     if (state == LEASE_ABSENT || (state == LEASE_PENDING && !lease_is_vivified(e->state)))
-        status = store_edit_reserve(e, &lease);
-    else
-        status = set_lease(e, lease, true);
-    return answer(status, &lease, token);
+        return answer(store_edit_reserve(e, &lease), &lease, token);
+    return answer(set_lease(e, lease, true), &lease, token);
 }
 
 enum lease_answer lease_vivify(struct store_edit *e, uint32_t length_ms, struct store_value value,

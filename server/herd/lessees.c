@@ -28,8 +28,7 @@ struct lessees *lessees_new(void)
 
 void lessees_free(struct lessees **lessees)
 {
-    if (*lessees != NULL)
-        pages_release(*lessees, sizeof **lessees);
+    pages_release(*lessees, sizeof **lessees);
     *lessees = NULL;
 }
 

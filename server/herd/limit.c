@@ -110,15 +110,6 @@ static bool has_room(struct limit *l, instant steady)
     return l->taken < places_here(l);
 }
 
-static struct place *own_place(struct limit *l, uint64_t key, uint64_t owner)
-{
-    for (unsigned i = 0; i < l->taken; i++) {
-        if (l->places[i].key == key && l->places[i].owner == owner)
-            return &l->places[i];
-    }
-    return NULL;
-}
-
 /* Returns the place of the fetch that has loaded this key. This is the place of the client itself, either for
  * this key or for several keys. Otherwise, if `others` is true, it is the place of any client that was sent
  * for this key, because programs with a connection pool may store the value over another connection. */
@@ -151,15 +142,14 @@ static span length_of(const struct limit *l, span lease, bool learned)
 bool limit_take(struct limit *l, const struct limited_fetch *f, instant steady, span lease, bool learned)
 {
     LOCKED(&l->lock);
-    struct place *place = own_place(l, f->key, f->owner);
-    bool room = place != NULL || has_room(l, steady);
+    struct place *place = place_of(l, f->key, f->owner, false);
 
-    if (place == NULL && room)
-        place = &l->places[l->taken++];
+    if (place == NULL || place->key != f->key)
+        place = has_room(l, steady) ? &l->places[l->taken++] : NULL;
     if (place != NULL)
         *place = (struct place){f->key, f->owner, f->several, after(steady, length_of(l, lease, learned))};
-    l->hindered += !room;
-    return room;
+    l->hindered += place == NULL;
+    return place != NULL;
 }
 
 bool limit_belongs_to(struct limit *l, uint64_t owner)
@@ -219,18 +209,16 @@ bool limit_leave(struct limit *l, const struct limited_fetch *f, bool others, ui
 
 unsigned limit_leave_all(struct limit *l, uint64_t owner)
 {
-    unsigned left = 0;
     LOCKED(&l->lock);
+    unsigned before = l->taken;
 
     for (unsigned i = 0; i < l->taken;) {
-        if (l->places[i].owner != owner) {
+        if (l->places[i].owner != owner)
             i++;
-            continue;
-        }
-        l->places[i] = l->places[--l->taken];
-        left++;
+        else
+            l->places[i] = l->places[--l->taken];
     }
-    return left;
+    return before - l->taken;
 }
 
 /* ---- the waiting list ---- */

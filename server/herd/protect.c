@@ -186,7 +186,7 @@ static void note_sent(struct exec *x, const struct key *key, const struct known 
                       const struct fetching_miss *miss)
 {
     struct herd *h = x->server->herd;
-    struct slice name = {key->data, key->len};
+    struct slice name = key_slice(key);
 
     if (k->rule != NULL && x->session->hung_up) /* its connection closes after this reply */
         fetching_left(h->fetching, by->key, by->client);

@@ -132,13 +132,12 @@ static uint32_t take_untimed(struct herd *h, const struct key *key)
     return word & TOOK_MASK;
 }
 
-void refresh_cancel(void *server, const struct key *key)
+void refresh_cancel(void *arg, const struct key *key)
 {
-    struct herd *h = ((struct server *)server)->herd;
-    struct fetching *f =
-        atomic_load_explicit(&((struct server *)server)->herd_fetching, memory_order_acquire);
+    struct server *server = arg;
+    struct fetching *f = atomic_load_explicit(&server->herd_fetching, memory_order_acquire);
 
-    (void)take_untimed(h, key);
+    (void)take_untimed(server->herd, key);
     if (f != NULL && fetching_knows(f, key->hash))
         fetching_overtake_refresh(f, key->hash);
 }
