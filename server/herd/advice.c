@@ -2,6 +2,7 @@
 
 #include <ctype.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "server/base/log.h"
 #include "server/herd/herd_inside.h"
@@ -33,17 +34,14 @@ static size_t kind_length(struct slice key)
  * in herd-protect, in a shell or in INFO. */
 static void write_glob(char glob[ADVICE_GLOB_MAX], struct slice key)
 {
-    size_t prefix = kind_length(key), len = prefix > 0 ? prefix : key.len;
-    bool cut = len > ADVICE_GLOB_MAX - 2;
+    size_t prefix = kind_length(key), len = MIN(prefix > 0 ? prefix : key.len, ADVICE_GLOB_MAX - 2);
 
-    if (cut)
-        len = ADVICE_GLOB_MAX - 2;
     for (size_t i = 0; i < len; i++) {
         uint8_t c = key.data[i];
 
         glob[i] = c <= ' ' || c > '~' || strchr("*?[]\\'\";,=", c) != NULL ? '?' : (char)c;
     }
-    if (prefix > 0 || cut)
+    if (prefix > 0 || len < key.len)
         glob[len] = '*';
 }
 

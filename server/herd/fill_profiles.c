@@ -4,6 +4,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "server/herd/bins.h"
 #include "server/herd/loads/fetching.h"
@@ -188,11 +189,9 @@ uint32_t fill_profiles_lease_ms(const struct fill_profiles *table, struct prefix
 
     if (seen > 0)
         ms = (uint64_t)atomic_load_explicit(&r->p99_ms, memory_order_relaxed) * 3 / 2 + MARGIN_MS;
-    if (seen < FEW_LEASES && ms < b->default_ms)
-        ms = b->default_ms;
-    if (ms < b->min_ms)
-        ms = b->min_ms;
-    return ms > b->max_ms ? b->max_ms : (uint32_t)ms;
+    if (seen < FEW_LEASES)
+        ms = MAX(ms, b->default_ms);
+    return (uint32_t)MIN(MAX(ms, b->min_ms), b->max_ms);
 }
 
 /* Other threads may read the first fields meanwhile. */
@@ -322,9 +321,7 @@ void fill_profiles_moved(struct fill_profiles *table, struct prefix prefix, unsi
 
 static uint32_t limited_by(uint32_t ms, uint32_t other_ms)
 {
-    uint32_t max_ms = other_ms > TOOK_LONG_MS / 2 ? other_ms * 2 : TOOK_LONG_MS;
-
-    return ms < max_ms ? ms : max_ms;
+    return MIN(ms, MAX(other_ms, TOOK_LONG_MS / 2) * 2);
 }
 
 /* One slow query must not stop clients from waiting for the next ones. So a shorter time counts for more. A
@@ -338,7 +335,7 @@ static uint32_t average(uint32_t before, const struct fill_sample *sample)
     if (took_ms < before)
         return (limited_by(before, took_ms) + took_ms + 1) / 2;
     if (sample->includes_wait)
-        return took_ms < max_ms ? took_ms : max_ms;
+        return MIN(took_ms, max_ms);
     return before + ((limited_by(took_ms, before) - before) >> TOOK_SHIFT);
 }
 

@@ -319,15 +319,6 @@ static bool wait_apart(struct exec *x, uint32_t wait_ms)
     return true;
 }
 
-/* The client with the lease may have disconnected just before this request joined the queue. Then its worker
- * has found no request to wake. */
-static instant look_for_takeover(const struct exec *x, const struct store_edit *edit, instant look)
-{
-    instant end = lease_is_out(edit) ? herd_lease_end(x, &edit->key, &edit->herd) : look;
-
-    return is_before(end, look) ? end : look;
-}
-
 bool herd_wait(struct exec *x, const struct store_edit *edit, uint32_t wait_ms, struct limit *places,
                instant look, bool looks)
 {
@@ -367,8 +358,10 @@ bool herd_wait(struct exec *x, const struct store_edit *edit, uint32_t wait_ms, 
         HERD_COUNT(x, herd_parked, w->tally, parked);
     if (answer == WAITERS_FIRST && places != NULL)
         look = limit_enqueue(places, edit->key.hash, edit->key.db, x->steady);
-    else if (answer == WAITERS_FIRST && !joined)
-        look = look_for_takeover(x, edit, look);
+    /* The client with the lease may have disconnected just before this request joined the queue. Then its
+     * worker has found no request to wake. */
+    else if (answer == WAITERS_FIRST && !joined && lease_is_out(edit))
+        look.ms = min_i64(look.ms, herd_lease_end(x, &edit->key, &edit->herd).ms);
     exec_park_look(x, (span){wait_ms}, looks || answer == WAITERS_FIRST ? look : (instant){0});
     return true;
 }

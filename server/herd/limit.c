@@ -1,6 +1,7 @@
 #include "server/herd/limit.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "server/base/lock.h"
 
@@ -85,12 +86,9 @@ static uint32_t places_up_to(const struct limit *l, unsigned slots)
 
 static uint32_t places_here(const struct limit *l)
 {
-    uint32_t here;
-
     if (l->max == LIMIT_AUTO)
         return l->found; /* with `auto`, each node finds the limit for its own fetches */
-    here = places_up_to(l, l->with) - places_up_to(l, l->before);
-    return here > 0 ? here : 1;
+    return MAX(places_up_to(l, l->with) - places_up_to(l, l->before), 1);
 }
 
 static void drop_ended(struct limit *l, instant steady)
@@ -136,7 +134,7 @@ static span length_of(const struct limit *l, span lease, bool learned)
 
     if (!learned || l->usual_ms == 0 || ms > lease.ms)
         return lease;
-    return (span){ms > PLACE_MIN_MS ? ms : PLACE_MIN_MS};
+    return (span){MAX(ms, PLACE_MIN_MS)};
 }
 
 bool limit_take(struct limit *l, const struct limited_fetch *f, instant steady, span lease, bool learned)
@@ -183,8 +181,6 @@ static void find_number(struct limit *l)
 /* Notes how long a fetch took. With `fetches auto`, the limit follows from these times. */
 static void learn(struct limit *l, uint32_t took_ms)
 {
-    if (took_ms > TOOK_MAX_MS)
-        took_ms = TOOK_MAX_MS;
     if (l->usual_ms == 0)
         l->usual_ms = took_ms;
     else
@@ -201,7 +197,7 @@ bool limit_leave(struct limit *l, const struct limited_fetch *f, bool others, ui
     LOCKED(&l->lock);
 
     if (took_ms > 0)
-        learn(l, took_ms);
+        learn(l, MIN(took_ms, TOOK_MAX_MS));
     if ((place = place_of(l, f->key, f->owner, others)) != NULL)
         *place = l->places[--l->taken];
     return place != NULL;
@@ -251,7 +247,7 @@ bool limit_next(struct limit *l, instant steady, limit_count *waiting, void *arg
     LOCKED(&l->lock);
 
     while (max_waiting == 0 && l->queue_len > 0 && has_room(l, steady)) {
-        unsigned looks = l->queue_len < LIMIT_LOOKS ? l->queue_len : LIMIT_LOOKS, best = 0;
+        unsigned looks = MIN(l->queue_len, LIMIT_LOOKS), best = 0;
 
         for (unsigned i = 0; i < looks; i++) {
             unsigned at = look_at(l, i);

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "server/base/lock.h"
 #include "server/base/pages.h"
@@ -198,7 +199,7 @@ static void forget_lost(struct fetching *f, struct row *r, const struct fetching
         int64_t age_ms = row_age(r->sent[0].ms, by->now);
 
         if (!r->copies || r->reloads) /* the load may only be slow, and nothing else may show its miss */
-            leave_to_forgotten(f, r, after(by->now, (span){age_ms > idle_ms ? -age_ms : -idle_ms}), by->now);
+            leave_to_forgotten(f, r, after(by->now, (span){-MAX(age_ms, idle_ms)}), by->now);
         /* In a pool, it could now undo a write unnoticed, so all values without a miss are refused. */
         if (r->copies && r->reloads && (r->pooled || pools_marks(f->pools, by->client) != 0))
             forgotten_deleted(f->forgotten, r->key, by->now);
@@ -422,8 +423,8 @@ static uint32_t round_length_ms(const struct row *r, const struct fetching_by *b
     int64_t ms = by->late.ms << (by->backs_off ? r->round : 0);
 
     if (!by->one)
-        return ms > r->slow_ms * 2 ? (uint32_t)ms : r->slow_ms * 2u;
-    return (uint32_t)(ms < by->lost_after.ms ? ms : by->lost_after.ms);
+        return (uint32_t)MAX(ms, r->slow_ms * 2);
+    return (uint32_t)MIN(ms, by->lost_after.ms);
 }
 
 /* Returns true if enough clients are loading the key. If no value has come in time, the next round begins. */
@@ -446,12 +447,10 @@ static bool are_enough(struct row *r, const struct fetching_by *by, instant *unt
  * read has waited for so long that it probably waits for its own client. */
 static bool waits_for_itself(struct row *r, const struct fetching_by *by, instant *until)
 {
-    instant end =
-        after(by->waits ? by->began : by->now, by->for_itself.ms > by->brief.ms ? by->for_itself : by->brief);
+    instant end = after(by->waits ? by->began : by->now, (span){MAX(by->for_itself.ms, by->brief.ms)});
 
     r->asked_again = true;
-    if (is_before(end, *until))
-        *until = end;
+    until->ms = MIN(until->ms, end.ms);
     return !is_before(by->now, end);
 }
 
