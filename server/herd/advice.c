@@ -10,8 +10,9 @@
 
 enum { LOG_PERIOD_MS = 3600 * 1000, HASH_MIN = 16 };
 
-/* Returns the length of "flask_cache_" in such a name with a hash in base64 or hex behind it, or else 0. */
-static size_t length_before_hash(struct slice key)
+/* Returns the length of "flask_cache_" in such a name with a hash in base64 or hex behind it, or else that
+ * of the prefix. */
+static size_t kind_length(struct slice key)
 {
     size_t i = 0, len = 0;
     bool is_word = true;
@@ -20,14 +21,7 @@ static size_t length_before_hash(struct slice key)
         len = islower(key.data[i]) ? len : i + 1;
     for (; i < key.len && (isalnum(key.data[i]) || memchr("+/=", key.data[i], 3) != NULL); i++)
         is_word &= !isdigit(key.data[i]) && !isupper(key.data[i]);
-    return i == key.len && !is_word && key.len - len >= HASH_MIN ? len : 0;
-}
-
-static size_t kind_length(struct slice key)
-{
-    size_t len = length_before_hash(key);
-
-    return len > 0 ? len : prefix_length(key);
+    return i == key.len && !is_word && len > 0 && key.len - len >= HASH_MIN ? len : prefix_length(key);
 }
 
 /* Writes a pattern for all keys of the same kind. '?' stands for each byte that has a meaning in a pattern,
@@ -148,7 +142,6 @@ const char *advice_text(const struct advice_kind *kind, char text[ADVICE_TEXT_MA
     return text;
 }
 
-/* Returns true if the operator has followed the advice. */
 static bool is_followed(const struct herd_rule *rule, const struct advice_kind *kind)
 {
     struct advice_cause c = kind->cause;

@@ -131,7 +131,8 @@ static int way_of(const struct fill_profiles *table, struct place p)
     return -1;
 }
 
-/* Returns a row of zeros if the kind is unknown. */
+/* Returns a row of zeros if the kind is unknown. Another prefix may take over the row while the caller reads
+ * it. Then a single request is treated wrongly, or a single lease has the wrong length. */
 static const struct row *row_of(const struct fill_profiles *table, struct prefix prefix)
 {
     static const struct row unknown;
@@ -141,7 +142,6 @@ static const struct row *row_of(const struct fill_profiles *table, struct prefix
     return way >= 0 ? &table->rows[p.set][way] : &unknown;
 }
 
-/* Another prefix may take over the row in the meantime. Then a single request is treated wrongly. */
 struct fill_profile fill_profiles_of(const struct fill_profiles *table, struct prefix prefix, instant steady)
 {
     const struct row *r = row_of(table, prefix), *all = prefix.none ? row_of(table, prefix_none()) : r;
@@ -179,7 +179,6 @@ unsigned fill_profiles_stopped(const struct fill_profiles *table)
     return n;
 }
 
-/* Another prefix may take over the row in the meantime. Then the length of a single lease is wrong. */
 uint32_t fill_profiles_lease_ms(const struct fill_profiles *table, struct prefix prefix,
                                 const struct fill_profiles_bounds *b)
 {

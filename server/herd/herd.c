@@ -152,7 +152,7 @@ static enum lease_answer end_grant(struct exec *x, const struct store_edit *edit
     struct session *connection = x->asked != NULL ? x->asked->link : x->session;
 
     if (answer != LEASE_GRANTED) {
-        places_leave(x->server, 0, &edit->key, true, x->steady, 0);
+        herd_fetched(x->server, &edit->key, x->steady, 0);
         return answer;
     }
     herd_note_granted(x, herd_name(edit));
@@ -210,7 +210,7 @@ enum lease_answer herd_take_for(struct exec *x, struct store_edit *edit, uint32_
     lease_ignore(edit);
     answer = lease_take(edit, length_ms, token);
     if (answer != LEASE_GRANTED)
-        places_leave(x->server, 0, &edit->key, true, x->steady, 0);
+        herd_fetched(x->server, &edit->key, x->steady, 0);
     return answer;
 }
 
@@ -224,7 +224,7 @@ bool herd_give_back(struct exec *x, struct store_edit *edit, uint64_t token)
     if (!lease_give_back(edit, token))
         return false;
     lessees_remove(x->server->herd->lessees, edit->key.hash);
-    places_leave(x->server, 0, &edit->key, true, x->steady, 0);
+    herd_fetched(x->server, &edit->key, x->steady, 0);
     return true;
 }
 
@@ -245,7 +245,7 @@ void herd_note_filled(struct exec *x, struct slice name, uint32_t took_ms)
     lessees_remove(x->server->herd->lessees, key.hash);
     if (!fill_profiles_of(x->server->herd->fill_profiles, prefix, x->steady).busy)
         fill_profiles_took(x->server->herd->fill_profiles, prefix, took_ms, x->steady);
-    places_leave(x->server, 0, &key, true, x->steady, took_ms);
+    herd_fetched(x->server, &key, x->steady, took_ms);
 }
 
 void herd_note_late(struct exec *x, struct slice name)
@@ -289,7 +289,7 @@ static void count_joined(struct exec *x, struct waiter *w, const struct store_ed
     changes_want_here(x->server, CHANGES_HERD, edit);
     if ((w->tally = herd_tally(x->server, herd_name(edit))) != NULL)
         tally_add(&w->tally->parked_now, 1);
-    if ((w->pool = max_wait_pool(&x->server->herd->pools, x)) != NULL)
+    if ((w->pool = max_wait_pool(x)) != NULL)
         atomic_fetch_add_explicit(w->pool, 1, memory_order_relaxed);
 }
 
@@ -390,7 +390,6 @@ void herd_call_next(struct server *server, struct limit *limit, instant steady, 
         herd_wake(server, waiters_first(t, key, db));
 }
 
-/* A request that has waited gets its reply now: counts it, and how long it has waited. */
 void herd_answered_slow(struct exec *x)
 {
     struct waiter *w = &x->session->waiter;

@@ -38,7 +38,7 @@ enum lease_answer herd_vivify(struct exec *x, struct store_edit *edit, const str
 /* Like herd_take(), for a fetch from an origin, which chooses the length of the lease and records its own
  * statistics. */
 enum lease_answer herd_take_for(struct exec *x, struct store_edit *edit, uint32_t length_ms, uint64_t *token);
-/* Call this when an origin has replied. `took_ms` is the time that it needed, or 0 if the request failed. */
+/* Call this when a fetch with a lease has ended. `took_ms` is the time that it needed, or 0 if it failed. */
 void herd_fetched(struct server *server, const struct key *key, instant steady, uint32_t took_ms);
 /* Gives back a lease of one of these functions, so that another fetch can begin. Returns the same as
  * lease_give_back(). */

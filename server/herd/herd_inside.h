@@ -24,7 +24,7 @@ struct herd {
     _Atomic uint64_t node;           /* node_id_mark() of this node; 0 without a cluster */
     _Atomic int64_t serves_since_ms; /* it may have missed drops of groups before */
     struct waiters *waiters;
-    struct max_wait_pools pools;
+    _Atomic uint32_t pool_waits[MAX_WAIT_POOLS]; /* see max_wait_pool() */
     struct lessees *lessees;
     struct advice advice;
     _Atomic uint64_t waits[BINS];    /* histogram of the times that answered requests have waited */

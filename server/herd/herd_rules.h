@@ -10,7 +10,6 @@
 #define CORRAL_HERD_RULES_H
 
 #include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
 #include "protocol/bytes.h"

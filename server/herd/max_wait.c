@@ -5,6 +5,7 @@
 
 #include "server/core/batch.h"
 #include "server/core/session.h"
+#include "server/herd/herd_inside.h"
 
 enum {
     MEMJS_MS = 250, /* after 500 ms */
@@ -54,7 +55,7 @@ uint32_t max_wait_ms(const struct exec *x)
     return x->wants_cas ? MIMIR_MS : MAX_WAIT_USUAL_MS;
 }
 
-_Atomic uint32_t *max_wait_pool(struct max_wait_pools *pools, const struct exec *x)
+_Atomic uint32_t *max_wait_pool(const struct exec *x)
 {
     const char *address = x->session->address, *port = address != NULL ? strrchr(address, ':') : NULL;
     uint64_t hash = x->asked != NULL ? x->asked->node : 0;
@@ -63,5 +64,5 @@ _Atomic uint32_t *max_wait_pool(struct max_wait_pools *pools, const struct exec 
         return NULL;
     if (x->asked == NULL && port != NULL)
         hash = XXH3_64bits(address, (size_t)(port - address));
-    return &pools->waiting[hash % MAX_WAIT_POOLS];
+    return &x->server->herd->pool_waits[hash % MAX_WAIT_POOLS];
 }

@@ -16,9 +16,6 @@ void max_wait_learn_library(struct session *session);
 /* redis-py opens 100 connections at most. Its requests that wait are counted for each address. Returns NULL
  * for all other clients. */
 enum { MAX_WAIT_POOLS = 1024, MAX_WAIT_POOL_WAITS_MAX = 80 };
-struct max_wait_pools {
-    _Atomic uint32_t waiting[MAX_WAIT_POOLS];
-};
-_Atomic uint32_t *max_wait_pool(struct max_wait_pools *pools, const struct exec *x);
+_Atomic uint32_t *max_wait_pool(const struct exec *x);
 
 #endif

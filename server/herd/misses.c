@@ -28,7 +28,7 @@ struct miss *misses_find(const struct session *owner, uint64_t key, uint64_t cli
     return NULL;
 }
 
-static struct miss *oldest(struct misses *m)
+static struct miss *free_oldest(struct misses *m)
 {
     struct miss *found = m->list;
 
@@ -36,19 +36,22 @@ static struct miss *oldest(struct misses *m)
         if (is_before(m->list[i].at, found->at))
             found = &m->list[i];
     }
+    found->key = 0;
     return found;
 }
 
-/* Makes room for more misses. If there are too many, returns the place of the oldest one. Returns NULL if
- * memory is short. */
-static struct miss *make_room(struct session *s)
+/* Returns a free place, or NULL if memory is short. If there are too many misses, it frees the oldest. */
+static struct miss *free_place(struct session *s)
 {
     unsigned max_len = s->dialect == DIALECT_PEER ? MISSES_LINK_MAX : MISSES_MAX;
     unsigned len = s->misses != NULL ? s->misses->len : 0, more = len == 0 ? FIRST : len * 2;
+    struct miss *at = misses_find(s, 0, 0);
     struct misses *m;
 
+    if (at != NULL)
+        return at;
     if (len >= max_len)
-        return oldest(s->misses);
+        return free_oldest(s->misses);
     if ((m = realloc(s->misses, sizeof *m + more * sizeof *m->list)) == NULL)
         return NULL;
     memset(&m->list[len], 0, (more - len) * sizeof *m->list);
@@ -56,16 +59,6 @@ static struct miss *make_room(struct session *s)
     s->misses = m;
     s->misses_bytes = sizeof *m + more * sizeof *m->list;
     return &m->list[len];
-}
-
-/* Returns a free place, or NULL if memory is short. */
-static struct miss *free_place(struct session *owner)
-{
-    struct miss *at = misses_find(owner, 0, 0);
-
-    if (at == NULL && (at = make_room(owner)) != NULL)
-        at->key = 0;
-    return at;
 }
 
 static void put_single(struct miss *at, const struct miss *miss)

@@ -29,7 +29,6 @@ static inline struct prefix prefix_none(void)
 {
     return (struct prefix){.hash = 0, .none = true};
 }
-/* Returns prefix_none() for all names without a prefix. */
 static inline struct prefix prefix_together(struct prefix prefix)
 {
     return prefix.none ? prefix_none() : prefix;

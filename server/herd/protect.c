@@ -44,7 +44,7 @@ static bool holds_up_nothing(const struct exec *x)
 
 static bool fills_pool(const struct exec *x)
 {
-    _Atomic uint32_t *waiting = max_wait_pool(&x->server->herd->pools, x);
+    _Atomic uint32_t *waiting = max_wait_pool(x);
 
     return waiting != NULL && !x->session->waiter.joined &&
            atomic_load_explicit(waiting, memory_order_relaxed) >= MAX_WAIT_POOL_WAITS_MAX;

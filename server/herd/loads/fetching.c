@@ -417,7 +417,6 @@ static unsigned allowed(const struct row *r, const struct fetching_by *by)
     return by->one ? 1 : 1u << r->round;
 }
 
-/* Returns how long this round lasts. */
 static uint32_t round_length_ms(const struct row *r, const struct fetching_by *by)
 {
     int64_t ms = by->late.ms << (by->backs_off ? r->round : 0);

@@ -11,12 +11,6 @@ enum {
     REST_POOLED_MS = 20,
 };
 
-/* Behind a lock, the client would read the key again, and load nothing. */
-static bool is_wanted(const struct known *k)
-{
-    return k->rule == NULL || (k->rule->reloads && k->fill_profile.lock == OWN_LOCK_NONE);
-}
-
 /* Stands for the key together with the client that stores it. */
 static uint64_t filler_of(const struct exec *x, const struct key *key, const struct known *k)
 {
@@ -37,7 +31,8 @@ bool reload_choose(struct exec *x, const struct key *key, const struct known *k,
 {
     struct herd *h = x->server->herd;
 
-    if (!is_wanted(k))
+    /* Behind a lock, the client would read the key again, and load nothing. */
+    if (k->rule != NULL && (!k->rule->reloads || k->fill_profile.lock != OWN_LOCK_NONE))
         return false;
     if ((k->rule != NULL || v->spare > 0) && !reload_was_sent(x))
         recent_keys_note(&h->filled, key->hash, by->now);

@@ -64,7 +64,6 @@ struct stale_guard {
     uint16_t flushes;        /* the lower half of fetching->flushes when the row was last looked at */
     struct address_loads addresses;
 };
-struct row;
 
 /* Returns for how long after its miss a value is expected. */
 span stale_horizon(const struct row *row, const struct fetching_by *by);

@@ -28,7 +28,7 @@ static struct forgotten_load unknown_load(const struct worker *w, const struct k
                                    .is_deleted = has_rule(w, key)};
 }
 
-static void note_delete(struct worker *w, const struct key *key, span ago)
+void loads_note_delete(struct worker *w, const struct key *key, span ago)
 {
     struct followed *limits = store_followed(w->server->store);
 
@@ -36,16 +36,11 @@ static void note_delete(struct worker *w, const struct key *key, span ago)
         followed_deleted_earlier(limits, key->db, key_slice(key), key->hash, ago, clock_items());
 }
 
-void loads_note_untold(struct worker *w, const struct key *key)
-{
-    note_delete(w, key, (span){0});
-}
-
 void loads_note_lost(struct worker *w, const struct key *key)
 {
     struct fetching *f = protect_fetching(&w->exec);
 
-    note_delete(w, key, (span){0});
+    loads_note_delete(w, key, (span){0});
     if (f != NULL)
         fetching_forget(f, key->hash, unknown_load(w, key, after(w->steady, longest_load(w))),
                         has_rule(w, key), w->steady);
@@ -256,7 +251,7 @@ static void take_entry(struct arrival *a, struct load_entry *entry)
     case LOAD_ROW: take_row(a, &entry->row); break;
     case LOAD_MISS: take_miss(a, entry); break;
     case LOAD_FORGOTTEN: take_forgotten(a, entry->forgotten); break;
-    case LOAD_DELETE: note_delete(a->worker, a->key, (span){entry->deleted_ms_ago});
+    case LOAD_DELETE: loads_note_delete(a->worker, a->key, (span){entry->deleted_ms_ago});
     }
 }
 

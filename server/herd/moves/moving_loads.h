@@ -30,8 +30,8 @@ void loads_take(struct worker *w, const struct key *key, struct slice record, in
                 uint64_t settled);
 /* Call it instead if the record is lost, or if the key was served without it. */
 void loads_note_lost(struct worker *w, const struct key *key);
-/* Call it instead if the donor is of a version that sends no records. */
-void loads_note_untold(struct worker *w, const struct key *key);
+/* Notes for max-age that the key was deleted at the donor. */
+void loads_note_delete(struct worker *w, const struct key *key, span ago);
 
 /* The control thread calls it before it publishes new routes. `before` may be NULL. */
 void loads_follow_routes(struct server *server, const struct routes *before, const struct routes *next);

@@ -147,8 +147,8 @@ void joint_take_loads(struct worker *w, const struct question *q, const struct k
 
     if (move_open_loads(w, trip, &named, &record) && named.hash == key->hash)
         loads_take(w, key, record, written, q->settled);
-    else if (!q->brings_loads)
-        loads_note_untold(w, key);
+    else if (!q->brings_loads) /* an older donor sends no records, and may have just deleted the key */
+        loads_note_delete(w, key, (span){0});
 }
 
 void joint_note_lost(struct worker *w, const struct key *key)
