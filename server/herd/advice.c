@@ -5,7 +5,6 @@
 #include <sys/param.h>
 
 #include "server/base/log.h"
-#include "server/herd/herd_inside.h"
 #include "server/herd/known_key.h"
 
 enum { LOG_PERIOD_MS = 3600 * 1000, HASH_MIN = 16 };

@@ -55,7 +55,6 @@ struct fill_profiles_bounds {
     uint32_t min_ms, max_ms;
     uint32_t default_ms; /* the least length until enough fills are known */
 };
-/* Returns how long a lease on such a key should be. */
 uint32_t fill_profiles_lease_ms(const struct fill_profiles *fill_profiles, struct prefix prefix,
                                 const struct fill_profiles_bounds *bounds);
 /* Call this when a client with a lease has stored its value. */

@@ -5,7 +5,6 @@
 
 #include "server/core/changes.h"
 #include "server/core/post.h"
-#include "server/herd/herd_inside.h"
 #include "server/herd/known_key.h"
 #include "server/herd/open_misses.h"
 #include "server/herd/places.h"

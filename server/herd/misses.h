@@ -10,7 +10,6 @@
 #ifndef CORRAL_MISSES_H
 #define CORRAL_MISSES_H
 
-#include "server/core/exec.h"
 #include "server/core/state.h"
 
 /* The misses of one key by one client that no value has answered. Most fields describe the latest one. */

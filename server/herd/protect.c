@@ -351,9 +351,7 @@ static bool send_first(struct exec *x, const struct key *key, const struct known
 
     if (!fetching_missed_first(x->server->herd->fetching, &by, &miss))
         return false;
-    if (miss.counts)
-        fill_profiles_sent(x->server->herd->fill_profiles, k->prefix, false, x->steady);
-    herd_note_granted(x, key_slice(key));
+    note_sent(x, key, k, &by, FETCH_SENT, &(struct fetching_miss){.counts = miss.counts});
     return true;
 }
 

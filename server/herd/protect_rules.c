@@ -26,13 +26,12 @@ static struct tally *find_tally(struct herd *h, const struct herd_rules *fresh, 
 
     for (unsigned i = 0; i < TALLIES; i++) {
         struct tally *t = &h->tallies[i];
+        bool is_idle =
+            !is_named(fresh, t) && !is_named(old, t) && h->retired == NULL && tally_get(&t->parked_now) == 0;
 
         if (strcmp(t->glob, glob) == 0)
             return t;
-        if (unused == NULL && !is_named(fresh, t) && !is_named(old, t) && h->retired == NULL &&
-            tally_get(&t->parked_now) == 0)
-            unused = t;
-        else if (unused == NULL && t->glob[0] == '\0')
+        if (unused == NULL && (is_idle || t->glob[0] == '\0'))
             unused = t;
     }
     if (unused == NULL)

@@ -68,7 +68,6 @@ void pools_released(struct pools *pools, struct pool_watch *watch, const struct 
                     bool cut_short);
 /* Call this for each further miss. Returns true if the request must not wait. */
 bool pools_keep_free(struct pools *pools, struct pool_watch *watch, const struct fetching_by *by);
-/* Returns true if this load has used up a pool. */
 bool pools_is_used_up(const struct pool_watch *watch);
 /* Returns true if the request was probably waiting for a connection. */
 bool pools_has_queued(const struct pool_watch *watch, const struct fetching_by *by);

@@ -9,6 +9,16 @@
 #include "server/herd/protect.h"
 #include "server/nodes/control/routes.h"
 
+struct moving_key {
+    struct worker *worker;
+    struct fetching *fetching;
+    const struct key *key;
+    struct load_moment moment;
+    struct out *out;  /* only at the donor; the rest is only for the recipient */
+    bool is_calm;     /* no drop was under way during the move, so the donor knew all that this node knows */
+    uint64_t changed; /* fetching_time() of the change that stands for all of the donor's; 0: none yet */
+};
+
 static bool has_rule(const struct worker *w, const struct key *key)
 {
     return known_rule(w->server, key_slice(key)) != NULL;
@@ -75,84 +85,73 @@ struct forgotten_load loads_uncounted(const struct worker *w, const struct key *
 
 /* ---- the donor ---- */
 
-struct departure {
-    struct worker *worker;
-    struct fetching *fetching;
-    const struct key *key;
-    struct load_moment moment;
-    struct out *out;
-};
-
-static void put(const struct departure *d, const struct load_entry *entry)
+static void put(const struct moving_key *m, const struct load_entry *entry)
 {
     uint8_t bytes[LOAD_ENTRY_MAX];
 
-    out_append(d->out, bytes, (size_t)(load_entry_put(bytes, entry, d->moment) - bytes));
+    out_append(m->out, bytes, (size_t)(load_entry_put(bytes, entry, m->moment) - bytes));
 }
 
-static void give_delete(const struct departure *d)
+static void give_delete(const struct moving_key *m)
 {
-    const struct followed *limits = store_followed(d->worker->server->store);
-    const struct key *key = d->key;
+    const struct followed *limits = store_followed(m->worker->server->store);
+    const struct key *key = m->key;
     span ago;
 
     if (limits != NULL &&
         followed_was_deleted(limits, key->db, key_slice(key), key->hash, clock_items(), &ago))
-        put(d, &(struct load_entry){.kind = LOAD_DELETE, .deleted_ms_ago = (uint32_t)ago.ms});
+        put(m, &(struct load_entry){.kind = LOAD_DELETE, .deleted_ms_ago = (uint32_t)ago.ms});
 }
 
-static void give_row(const struct departure *d)
+static void give_row(const struct moving_key *m)
 {
-    span longest = longest_load(d->worker);
-    struct fetching_by by = {.key = d->key->hash,
-                             .now = d->moment.now,
-                             .copies = has_rule(d->worker, d->key),
-                             .dropped = store_last_drop_of(d->worker->server->store, d->key, NULL),
+    span longest = longest_load(m->worker);
+    struct fetching_by by = {.key = m->key->hash,
+                             .now = m->moment.now,
+                             .copies = has_rule(m->worker, m->key),
+                             .dropped = store_last_drop_of(m->worker->server->store, m->key, NULL),
                              .late = longest,
                              .lost_after = longest};
     struct load_entry entry = {.kind = LOAD_ROW};
 
-    if (!fetching_extract(d->fetching, &by, &entry.row))
+    if (!fetching_extract(m->fetching, &by, &entry.row))
         return;
-    put(d, &entry);
+    put(m, &entry);
     if (entry.row.owed > 0)
-        fill_profiles_moved(d->worker->server->herd->fill_profiles,
-                            herd_prefix(&d->worker->exec, key_slice(d->key)), entry.row.owed);
+        fill_profiles_moved(m->worker->server->herd->fill_profiles,
+                            herd_prefix(&m->worker->exec, key_slice(m->key)), entry.row.owed);
 }
 
 static void give_miss(void *arg, const struct miss *miss)
 {
-    const struct departure *d = arg;
+    const struct moving_key *m = arg;
 
-    put(d, &(struct load_entry){.kind = LOAD_MISS,
+    put(m, &(struct load_entry){.kind = LOAD_MISS,
                                 .miss = *miss,
-                                .is_overtaken = fetching_has_changed(d->fetching, miss->key, miss->when),
-                                .marks = (uint8_t)pools_marks(d->fetching->pools, miss->client)});
+                                .is_overtaken = fetching_has_changed(m->fetching, miss->key, miss->when),
+                                .marks = (uint8_t)pools_marks(m->fetching->pools, miss->client)});
 }
 
-static void give_forgotten(const struct departure *d)
+static void give_forgotten(const struct moving_key *m)
 {
-    struct forgotten_load load = loads_uncounted(d->worker, d->key);
+    struct forgotten_load load = loads_uncounted(m->worker, m->key);
 
     if (load.until.ms != 0)
-        put(d, &(struct load_entry){.kind = LOAD_FORGOTTEN, .forgotten = load});
+        put(m, &(struct load_entry){.kind = LOAD_FORGOTTEN, .forgotten = load});
 }
 
 void loads_give(struct worker *w, const struct key *key, struct out *out)
 {
-    struct departure d = {w,
-                          protect_fetching(&w->exec),
-                          key,
-                          {clock_steady(), (uint32_t)store_last_drop(w->server->store)},
-                          out};
+    struct moving_key m = {.worker = w, .fetching = protect_fetching(&w->exec), .key = key, .out = out};
 
-    give_delete(&d);
-    if (d.fetching == NULL || store_keeps(w->server->store, key->db, key_slice(key)))
+    m.moment = (struct load_moment){clock_steady(), (uint32_t)store_last_drop(w->server->store)};
+    give_delete(&m);
+    if (m.fetching == NULL || store_keeps(w->server->store, key->db, key_slice(key)))
         return;
-    if (fetching_knows(d.fetching, key->hash))
-        give_row(&d);
-    open_misses_extract(w, key->hash, give_miss, &d);
-    give_forgotten(&d);
+    if (fetching_knows(m.fetching, key->hash))
+        give_row(&m);
+    open_misses_extract(w, key->hash, give_miss, &m);
+    give_forgotten(&m);
 }
 
 void loads_each_key(struct worker *w, fetching_visitor *visit, void *arg)
@@ -165,113 +164,104 @@ void loads_each_key(struct worker *w, fetching_visitor *visit, void *arg)
 
 /* ---- the recipient ---- */
 
-struct arrival {
-    struct worker *worker;
-    struct fetching *fetching;
-    const struct key *key;
-    struct load_moment moment;
-    bool is_calm;     /* no drop was under way during the move, so the donor knew all that this node knows */
-    uint64_t changed; /* fetching_time() of the change that stands for all of the donor's; 0: none yet */
-};
-
 /* Returns this node's number of the last drop before a miss. Each node gets each drop, but perhaps in another
  * order, so the time decides. `drops` is from the record, and only shows how many the donor has seen since.
  */
-static uint32_t drops_before(const struct arrival *a, uint32_t drops, instant missed)
+static uint32_t drops_before(const struct moving_key *m, uint32_t drops, instant missed)
 {
     enum { ROUNDING_MS = 2, USUAL_DRIFT = 1000, WORST_DRIFT = 6 }; /* two clocks differ by one in so many */
-    struct store *store = a->worker->server->store;
-    int64_t age_ms = since(a->moment.now, missed).ms;
-    bool donor_saw_some = drops != a->moment.drops;
+    struct store *store = m->worker->server->store;
+    int64_t age_ms = since(m->moment.now, missed).ms;
+    bool donor_saw_some = drops != m->moment.drops;
 
-    if (!donor_saw_some && a->is_calm)
+    if (!donor_saw_some && m->is_calm)
         return drops;
     drops = store_last_drop_before(store, after(missed, (span){-ROUNDING_MS - age_ms / USUAL_DRIFT}));
-    if (donor_saw_some && drops == a->moment.drops)
+    if (donor_saw_some && drops == m->moment.drops)
         return store_last_drop_before(store, after(missed, (span){-ROUNDING_MS - age_ms / WORST_DRIFT}));
     return drops;
 }
 
-static void take_row(const struct arrival *a, struct row *r)
+static void take_row(const struct moving_key *m, struct row *r)
 {
     struct fetching_by by = {
-        .key = a->key->hash, .db = a->key->db, .name = key_slice(a->key), .now = clock_steady()};
+        .key = m->key->hash, .db = m->key->db, .name = key_slice(m->key), .now = clock_steady()};
 
     for (unsigned i = 0; i < r->len; i++) {
         /* The first fetch stands for those that are only counted, and its time may be a later one's. */
         uint32_t ms = i == 0 && r->more > 0 ? r->stale.first_ms : r->sent[i].ms;
         instant missed = after(by.now, (span){-(int64_t)row_age(ms, by.now)});
-        uint32_t drops = drops_before(a, r->sent[i].drops, missed);
+        uint32_t drops = drops_before(m, r->sent[i].drops, missed);
 
         r->stale.lacks_drops |=
-            missed.ms < a->worker->server->herd->serves_since_ms && (int32_t)(drops - r->sent[i].drops) > 0;
+            missed.ms < m->worker->server->herd->serves_since_ms && (int32_t)(drops - r->sent[i].drops) > 0;
         r->sent[i].drops = drops;
     }
-    r->stale.dropped = r->len > 0 ? r->sent[0].drops : a->moment.drops;
+    r->stale.dropped = r->len > 0 ? r->sent[0].drops : m->moment.drops;
     r->stale.unmatched |= r->pooled;          /* this node may not have learned that yet */
     addresses_missed(&r->stale.addresses, 0); /* the record has no addresses */
     addresses_deleted(&r->stale.addresses);
-    fetching_insert(a->fetching, &by, r);
+    fetching_insert(m->fetching, &by, r);
 }
 
-static void take_miss(struct arrival *a, const struct load_entry *entry)
+static void take_miss(struct moving_key *m, const struct load_entry *entry)
 {
     struct miss miss = entry->miss;
 
-    if (a->changed == 0) {
-        fetching_changed(a->fetching, a->key->hash);
-        a->changed = fetching_time(a->fetching);
+    if (m->changed == 0) {
+        fetching_changed(m->fetching, m->key->hash);
+        m->changed = fetching_time(m->fetching);
     }
-    miss.key = a->key->hash;
-    miss.db = a->key->db;
+    miss.key = m->key->hash;
+    miss.db = m->key->db;
     miss.here = true;
     miss.rereads = miss.streak > 1;
-    miss.when = entry->is_overtaken ? 0 : a->changed;
-    miss.moved = misses_moved(a->worker, key_slice(a->key));
-    miss.drops = drops_before(a, miss.drops, miss.first_at);
-    pools_mark(a->fetching->pools, miss.client, entry->marks | POOLS_READER);
-    open_misses_put(a->worker, &miss);
+    miss.when = entry->is_overtaken ? 0 : m->changed;
+    miss.moved = misses_moved(m->worker, key_slice(m->key));
+    miss.drops = drops_before(m, miss.drops, miss.first_at);
+    pools_mark(m->fetching->pools, miss.client, entry->marks | POOLS_READER);
+    open_misses_put(m->worker, &miss);
 }
 
 /* The time of its miss is unknown, so the oldest one is assumed whose value may still come. */
-static void take_forgotten(const struct arrival *a, struct forgotten_load load)
+static void take_forgotten(const struct moving_key *m, struct forgotten_load load)
 {
-    span longest = longest_load(a->worker);
+    span longest = longest_load(m->worker);
 
-    load.until.ms = min_i64(load.until.ms, after(a->moment.now, longest).ms);
-    load.drops = drops_before(a, load.drops, after(a->moment.now, (span){-longest.ms}));
-    fetching_forget(a->fetching, a->key->hash, load, has_rule(a->worker, a->key), a->worker->steady);
+    load.until.ms = min_i64(load.until.ms, after(m->moment.now, longest).ms);
+    load.drops = drops_before(m, load.drops, after(m->moment.now, (span){-longest.ms}));
+    fetching_forget(m->fetching, m->key->hash, load, has_rule(m->worker, m->key), m->worker->steady);
 }
 
-static void take_entry(struct arrival *a, struct load_entry *entry)
+static void take_entry(struct moving_key *m, struct load_entry *entry)
 {
-    if (a->fetching == NULL && entry->kind != LOAD_DELETE)
+    if (m->fetching == NULL && entry->kind != LOAD_DELETE)
         return;
     switch (entry->kind) {
-    case LOAD_ROW: take_row(a, &entry->row); break;
-    case LOAD_MISS: take_miss(a, entry); break;
-    case LOAD_FORGOTTEN: take_forgotten(a, entry->forgotten); break;
-    case LOAD_DELETE: loads_note_delete(a->worker, a->key, (span){entry->deleted_ms_ago});
+    case LOAD_ROW: take_row(m, &entry->row); break;
+    case LOAD_MISS: take_miss(m, entry); break;
+    case LOAD_FORGOTTEN: take_forgotten(m, entry->forgotten); break;
+    case LOAD_DELETE: loads_note_delete(m->worker, m->key, (span){entry->deleted_ms_ago});
     }
 }
 
 void loads_take(struct worker *w, const struct key *key, struct slice record, instant written,
                 uint64_t settled)
 {
-    struct arrival a = {.worker = w, .fetching = protect_fetching(&w->exec), .key = key};
+    struct moving_key m = {.worker = w, .fetching = protect_fetching(&w->exec), .key = key};
     struct load_entry entry;
 
     if (record.len == 0)
         return;
-    a.moment.now = clock_steady();
-    a.moment.now.ms += min_i64(since(written, clock_items()).ms, 0);
-    a.moment.drops = (uint32_t)store_last_drop(w->server->store);
-    a.is_calm = store_drops_are_calm(w->server->store, settled);
+    m.moment.now = clock_steady();
+    m.moment.now.ms += min_i64(since(written, clock_items()).ms, 0);
+    m.moment.drops = (uint32_t)store_last_drop(w->server->store);
+    m.is_calm = store_drops_are_calm(w->server->store, settled);
     while (record.len > 0) {
-        if (!load_entry_cut(&record, &entry, a.moment)) {
+        if (!load_entry_cut(&record, &entry, m.moment)) {
             loads_note_lost(w, key);
             return;
         }
-        take_entry(&a, &entry);
+        take_entry(&m, &entry);
     }
 }
