@@ -25,11 +25,10 @@ static inline unsigned bin_of(uint32_t ms)
 /* Returns the longest time that belongs to a bin. */
 static inline uint32_t bin_top(unsigned bin)
 {
-    unsigned shift = bin >> BINS_LOG;
+    unsigned shift = (bin >> BINS_LOG) - 1;
 
     if (bin < 2u << BINS_LOG)
         return bin;
-    shift--;
     return (((bin & ((1u << BINS_LOG) - 1)) + (1u << BINS_LOG) + 1) << shift) - 1;
 }
 

@@ -347,11 +347,11 @@ static bool send_first(struct exec *x, const struct key *key, const struct known
                              .drops = store_last_drop(x->store),
                              .teaches = !k->fill_profile.busy,
                              .now = k->fill_profile.busy ? x->steady : clock_steady()};
-    struct fetching_miss miss;
+    struct fetching_miss miss = {0};
 
-    if (!fetching_missed_first(x->server->herd->fetching, &by, &miss))
+    if (!fetching_missed_first(x->server->herd->fetching, &by, &miss.counts))
         return false;
-    note_sent(x, key, k, &by, FETCH_SENT, &(struct fetching_miss){.counts = miss.counts});
+    note_sent(x, key, k, &by, FETCH_SENT, &miss);
     return true;
 }
 

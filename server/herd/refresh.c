@@ -57,7 +57,6 @@ static bool applies(struct exec *x, const struct key *key, const struct herd_rul
 
 bool refresh_send(struct exec *x, const struct key *key, const struct store_herd *herd)
 {
-    int64_t retry_ms = (int64_t)herd->fill_ms * (REFRESH_LOADS_AHEAD - 1);
     struct fetching_by by;
     struct known k;
 
@@ -69,7 +68,7 @@ bool refresh_send(struct exec *x, const struct key *key, const struct store_herd
     by.looks_twice = false; /* the next read of this connection may be another thread's */
     /* If the client fails, there is just enough time for another one. */
     if (k.rule->lease_ms == 0)
-        known_wait_longer(&by, retry_ms);
+        known_wait_longer(&by, (int64_t)herd->fill_ms * (REFRESH_LOADS_AHEAD - 1));
     if (!protect_send_ahead(x, key, &k, &by))
         return false;
     HERD_COUNT(x, herd_early_refreshes, k.rule->tally, early);

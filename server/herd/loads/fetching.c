@@ -535,14 +535,15 @@ enum fetching_answer fetching_missed(struct fetching *f, const struct fetching_b
     return r->round > 0 && r->sent_now == 1 ? FETCH_SENT_LATE : FETCH_SENT;
 }
 
-bool fetching_missed_first(struct fetching *f, const struct fetching_by *by, struct fetching_miss *miss)
+bool fetching_missed_first(struct fetching *f, const struct fetching_by *by, bool *counts)
 {
     LOCKED(&set_of(f, by->key)->lock);
+    struct fetching_miss miss;
 
     if (row_of(f, by->key) != NULL)
         return false;
-    miss->wasted_wait = false;
-    add(make(f, by), by, miss);
+    add(make(f, by), by, &miss);
+    *counts = miss.counts;
     return true;
 }
 

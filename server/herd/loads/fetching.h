@@ -165,8 +165,7 @@ enum fetching_answer fetching_missed(struct fetching *fetching, const struct fet
 /* The same for a miss that is unlikely to begin a load. Its value is judged, but no reader waits for it. */
 void fetching_missed_quietly(struct fetching *fetching, const struct fetching_by *by);
 /* The same for a first miss, which needs no time limits in `by`. Returns false if the key has a row. */
-bool fetching_missed_first(struct fetching *fetching, const struct fetching_by *by,
-                           struct fetching_miss *miss);
+bool fetching_missed_first(struct fetching *fetching, const struct fetching_by *by, bool *counts);
 
 /* Adds a fetch to a load whose first value has come (reload.h). No reader waits for it. */
 void fetching_reload(struct fetching *fetching, const struct fetching_by *by);

@@ -8,7 +8,6 @@
 #ifndef CORRAL_POOLS_H
 #define CORRAL_POOLS_H
 
-#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 
