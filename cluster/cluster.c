@@ -187,6 +187,7 @@ static const struct view *view_with(struct cluster *c, uint64_t epoch)
         return NULL;
     parts.members = c->parts;
     memcpy(parts.cluster, c->options.identity, sizeof parts.cluster);
+    memset(c->all_live, 0, sizeof c->all_live);
     for (unsigned g = 0; g < c->options.rules.granules; g++) {
         const struct held *held = holders_at(c->table, g);
         struct view_member key = {.id = held->holder.id};
@@ -196,8 +197,8 @@ static const struct view *view_with(struct cluster *c, uint64_t epoch)
             (!node_id_equals(&held->holder.id, &c->self) || leases_allow(c, g)))
             m = bsearch(&key, c->parts, parts.member_count, sizeof key, view_member_compare);
         c->holders[g] = m != NULL ? (uint16_t)(m - c->parts) : NOBODY;
-        c->all_live[g] =
-            m != NULL && (held->source.boots == 0 || cluster_life(c, &held->source) == HOLDER_LIVES);
+        if (m != NULL && (held->source.boots == 0 || cluster_life(c, &held->source) == HOLDER_LIVES))
+            c->all_live[g / 64] |= UINT64_C(1) << g % 64;
     }
     view = view_new(&parts, &fault);
     CHECK(view != NULL || fault == VIEW_NO_MEMORY);
@@ -706,6 +707,7 @@ void cluster_check(const struct cluster *c)
         CHECK(c->granules[g].pull == PULL_NONE || process_equals(&held->holder, &self));
         CHECK(c->granules[g].give == GIVE_NONE || process_equals(&held->holder, &c->granules[g].recipient));
         /* The published view may be outdated, but only while `dirty` is set. */
+        CHECK(granule_may_name_dead(c, g) || view->holder[g] != NOBODY);
         CHECK(c->dirty || c->state.self == NOBODY ||
               (process_equals(&held->holder, &self) && leases_allow(c, g)) ==
                   (view->holder[g] == c->state.self));

@@ -231,8 +231,8 @@ void cluster_flushed(struct cluster *);
 /* Returns false if cluster_manifest() and cluster_is_recovering() have the same results as at the last call,
  * and nothing new waits for cluster_on_manifest_acked(). Call it between events, and not from a hook. */
 bool cluster_take_changes(struct cluster *);
-/* Computes the manifest, which has an entry for each granule. */
-void cluster_manifest(const struct cluster *, struct manifest_entry *manifest);
+/* Computes the manifest. Only the granules that get a bit in `filled` are written; the others are empty. */
+void cluster_manifest(const struct cluster *, struct manifest_entry *, uint64_t filled[GRANULES_MAX / 64]);
 /* Reports that all in-sync standbys have that manifest. Nothing may have changed since it was computed. */
 void cluster_on_manifest_acked(struct cluster *);
 /* Returns true if the other voters would accept the manifest after a crash of this node. */

@@ -8,7 +8,6 @@
 #include "cluster/members/rumours.h"
 
 enum { TABLE_SESSIONS_MAX = 16 };
-#define NEVER_US INT64_MAX
 
 enum table_session_kind { TABLE_ASKED, TABLE_LEARNING, TABLE_SERVED };
 struct table_session {
@@ -35,8 +34,8 @@ struct cluster {
     struct cluster_state state;
     struct view_member *parts; /* the members of the next view, sorted by id */
     uint32_t parts_room;
-    uint16_t holders[GRANULES_MAX]; /* the holders in the next view, for each granule */
-    bool all_live[GRANULES_MAX];    /* its holder and its source, if any, live; outdated while `dirty` */
+    uint16_t holders[GRANULES_MAX];       /* the holders in the next view, for each granule */
+    uint64_t all_live[GRANULES_MAX / 64]; /* bits: served, and no dead source; outdated while `dirty` */
     uint16_t source[GRANULES_MAX], next_source[GRANULES_MAX];
     uint64_t epoch;
     /* The reason for the next view. While `dirty` is set, this node sends no table entries. Otherwise, other
@@ -80,11 +79,6 @@ static inline unsigned granules_of(const struct cluster *c)
     return c->options.rules.granules;
 }
 
-static inline int64_t sooner(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
 /* Most granules belong to other nodes, and scans skip them. So call this when a granule ceases to be idle, as
  * is_idle() in leases.c defines it. It stays active until a round finds it idle again. */
 static inline void granule_activate(struct cluster *c, unsigned g)
@@ -100,20 +94,26 @@ static inline bool granule_is_active(const struct cluster *c, unsigned g)
 /* A quick test. Returns false if the entry in the table of holders is known to name no dead process. */
 static inline bool granule_may_name_dead(const struct cluster *c, unsigned g)
 {
-    return c->dirty || !c->all_live[g];
+    return c->dirty || !(c->all_live[g / 64] >> g % 64 & 1);
 }
 
 /* Granules are too far apart for the processor to read ahead by itself. Their number is a power of two. */
 #define PREFETCH_GRANULE(c, g, field) __builtin_prefetch(&(c)->granules[(g) & (granules_of(c) - 1)].field)
 
-static inline unsigned next_active(const struct cluster *c, unsigned g)
+static inline unsigned next_active(const struct cluster *c, unsigned g, bool or_doubtful)
 {
-    while (g < granules_of(c) && c->active[g / 64] >> g % 64 == 0)
-        g = (g / 64 + 1) * 64;
-    return g < granules_of(c) ? g + (unsigned)__builtin_ctzll(c->active[g / 64] >> g % 64) : GRANULES_MAX;
+    for (; g < granules_of(c); g = (g / 64 + 1) * 64) {
+        uint64_t doubtful = c->dirty ? UINT64_MAX : ~c->all_live[g / 64];
+        uint64_t bits = (c->active[g / 64] | (or_doubtful ? doubtful : 0)) >> g % 64;
+
+        if (bits != 0)
+            return g + (unsigned)__builtin_ctzll(bits);
+    }
+    return g;
 }
-#define FOR_EACH_ACTIVE(c, g)                                                                                \
-    for (unsigned g = next_active(c, 0); g < GRANULES_MAX; g = next_active(c, g + 1))
+#define FOR_EACH_ACTIVE(c, g) for (unsigned g = 0; (g = next_active(c, g, false)) < granules_of(c); g++)
+/* Also visits those for which granule_may_name_dead() is true. */
+#define FOR_EACH_RELEVANT(c, g) for (unsigned g = 0; (g = next_active(c, g, true)) < granules_of(c); g++)
 
 /* ---- cluster.c ---- */
 int64_t cluster_now(const struct cluster *);

@@ -73,4 +73,12 @@ struct transport_user {
     void (*alarm)(void *owner);
 };
 
+/* For times on the clock of the transport. */
+#define NEVER_US INT64_MAX
+
+static inline int64_t sooner(int64_t a, int64_t b)
+{
+    return a < b ? a : b;
+}
+
 #endif

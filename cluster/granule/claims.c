@@ -12,6 +12,8 @@
  * may still give it granules, whose items would be lost if it had ended. */
 #include "cluster/cluster_inside.h"
 
+#include <sys/param.h>
+
 #include "server/base/check.h"
 
 enum { ANSWER_US = 5 * 1000 * 1000, RETRY_US = 20 * 1000 };
@@ -364,9 +366,8 @@ uint32_t cluster_pulled_from(const struct cluster *c)
 
 bool claims_are_open(const struct cluster *c)
 {
-    for (unsigned g = 0; g < granules_of(c); g++)
-        if (granule_is_active(c, g) ? c->granules[g].pull != PULL_NONE || failover_will_claim(c, g)
-                                    : granule_may_name_dead(c, g) && leases_may_take_over(c, g))
+    FOR_EACH_RELEVANT (c, g)
+        if (c->granules[g].pull != PULL_NONE || failover_will_claim(c, g))
             return true;
     return cluster_pulled_from(c) > 0 || awaits_answer(c);
 }
@@ -476,16 +477,11 @@ static void send_claims(struct cluster *c)
 
 /* ---- timers --------------------------------------------------------------- */
 
-static int64_t later(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
-
 static void arm_claims(struct cluster *c)
 {
-    c->claim_us = c->wanting == 0 || !c->learned ? NEVER_US
-                                                 : later(c->owners_us + c->options.settle_us,
-                                                         c->claimed_us + c->options.claim_max_wait_us);
+    c->claim_us = MAX(c->owners_us + c->options.settle_us, c->claimed_us + c->options.claim_max_wait_us);
+    if (c->wanting == 0 || !c->learned)
+        c->claim_us = NEVER_US;
 }
 
 /* Counts the granules that this node should have, but still has to ask for, and sets when to ask. */

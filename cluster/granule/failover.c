@@ -496,15 +496,13 @@ bool failover_round(struct cluster *c)
     if (!standbys_exist(c))
         return false;
     c->leases->awaited = 0;
-    for (unsigned g = 0; g < granules_of(c); g++) {
+    memset(to, 0, granules_of(c) * sizeof *to);
+    FOR_EACH_RELEVANT (c, g) {
         struct failover *failover = &c->granules[g].failover;
 
-        PREFETCH_GRANULE(c, g + 12, failover.promotion);
-        to[g] = NULL;
         if (c->state.view->holder[g] == NOBODY)
             granule_activate(c, g);
-        if (!granule_is_active(c, g) &&
-            !(granule_may_name_dead(c, g) && is_dead(c, &holders_at(c->table, g)->source)))
+        if (!granule_is_active(c, g) && !is_dead(c, &holders_at(c->table, g)->source))
             continue;
         /* If it is the holder again, it has new items. */
         if (process_equals(&failover->stale_donor, &holders_at(c->table, g)->holder))

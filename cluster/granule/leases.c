@@ -228,9 +228,9 @@ bool leases_need_us(struct cluster *c)
     sets = &c->leases->terms.sets;
     for (unsigned s = 0; s < c->leases->record.count; s++) {
         const struct record *r = leases_who_has(c, s);
-        int64_t lag_us = c->leases->other_us[s], lease_us = c->options.lease_us;
+        int64_t at_us = c->leases->other_us[s], lease_us = c->options.lease_us;
         /* A voter that saved the record late has lost its vouches, and may need two syncs to renew them. */
-        bool lags = lag_us > c->leases->terms.adopted_us + lease_us && cluster_now(c) < lag_us + 3 * lease_us;
+        bool lags = at_us > c->leases->terms.adopted_us + lease_us && cluster_now(c) < at_us + 3 * lease_us;
 
         if (r == NULL || node_id_equals(&r->id, &c->self))
             continue;
@@ -348,6 +348,8 @@ static void review_answers(struct cluster *c, unsigned g, int64_t now)
 
 static bool is_wanted(const struct cluster *c, unsigned g, bool calm)
 {
+    if (!granule_is_active(c, g) && !granule_may_name_dead(c, g))
+        return false; /* another node serves it */
     if (lease_runs(&c->granules[g].lease))
         return !c->left || c->dirty;
     /* The voters may already have granted this node's claim as a standby, even if the holder is back. */
@@ -414,7 +416,6 @@ static void round_of_questions(struct cluster *c, int64_t now)
     failover_raise_epochs(c);
     urgent = urgent || l->must_raise_epochs;
     for (unsigned g = 0; g < granules_of(c); g++) {
-        PREFETCH_GRANULE(c, g + 12, lease.state);
         review(c, g, calm, now);
         if (!granule_is_active(c, g))
             continue;

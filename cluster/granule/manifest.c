@@ -17,9 +17,9 @@ static void fill_manifest_entry(const struct cluster *c, unsigned g, struct mani
 {
     const struct serving_lease *lease = &c->granules[g].lease;
 
-    entry->transfer = c->granules[g].pull != PULL_NONE ? TRANSFER_RECIPIENT
-                      : is_donor(c, g)                 ? TRANSFER_DONOR
-                                                       : TRANSFER_NONE;
+    *entry = (struct manifest_entry){.transfer = c->granules[g].pull != PULL_NONE ? TRANSFER_RECIPIENT
+                                                 : is_donor(c, g)                 ? TRANSFER_DONOR
+                                                                                  : TRANSFER_NONE};
     if (lease_has_items(lease) && !lease_is_takeover(lease)) {
         entry->data_epoch = lease->data_epoch;
         entry->items_id = lease->items_id;
@@ -32,11 +32,13 @@ static void fill_manifest_entry(const struct cluster *c, unsigned g, struct mani
     }
 }
 
-void cluster_manifest(const struct cluster *c, struct manifest_entry *manifest)
+void cluster_manifest(const struct cluster *c, struct manifest_entry *manifest,
+                      uint64_t filled[GRANULES_MAX / 64])
 {
-    memset(manifest, 0, granules_of(c) * sizeof *manifest);
+    memset(filled, 0, sizeof c->active);
     if (!standbys_exist(c))
         return;
+    memcpy(filled, c->active, sizeof c->active);
     FOR_EACH_ACTIVE (c, g)
         fill_manifest_entry(c, g, &manifest[g]);
 }

@@ -151,11 +151,6 @@ static void gossip_decide(struct membership *m, int64_t now)
 
 /* ---- the alarm ------------------------------------------------------------ */
 
-static int64_t sooner(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
 void member_arm(struct membership *m)
 {
     int64_t at = sooner(sooner(probe_next_us(m), exchange_next_us(m)), sooner(m->suspicion_us, m->gossip_us));

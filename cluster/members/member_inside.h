@@ -8,7 +8,6 @@
 #include "cluster/members/rumours.h"
 
 enum { SELF = 0, FLAPS_MAX = 8, MET_MAX = 8 };
-#define NEVER_US INT64_MAX
 
 struct suspicion {
     uint32_t member;

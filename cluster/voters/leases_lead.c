@@ -388,14 +388,13 @@ static bool name_voters(const struct cluster *c, struct voters_record *present)
 /* A suspected donor may have no granules any more, while its recipients still wait for the data epochs. */
 static bool standbys_may_be_needed(const struct cluster *c)
 {
-    unsigned g = 0;
-
     FOR_EACH_MEMBER (r, c->members)
         if (r->state == MEMBER_SUSPECT)
             return true;
-    while (g < granules_of(c) && cluster_life(c, &holders_at(c->table, g)->holder) == HOLDER_LIVES)
-        g++;
-    return g < granules_of(c);
+    for (unsigned g = 0; g < granules_of(c); g++)
+        if (granule_may_name_dead(c, g) && cluster_life(c, &holders_at(c->table, g)->holder) != HOLDER_LIVES)
+            return true;
+    return false;
 }
 
 /* The new voters vouch only for items that were served under the joint record. So that record stays until the

@@ -78,7 +78,7 @@ enum departure {
 /* The state of this node's manifest, as the functions of cluster/cluster.h report it. */
 struct manifest_news {
     const struct manifest_entry *manifest;
-    unsigned granules;
+    const uint64_t *filled; /* NULL if the manifest has not changed */
     bool counts, is_recovering, has_quorum;
 };
 

@@ -184,7 +184,10 @@ static void read_and_write(struct fleet_node *n, unsigned g)
 
 static void write_replica(const struct fleet_node *n, struct fleet_replica *replica)
 {
-    cluster_manifest(n->cluster, replica->manifest);
+    uint64_t filled[GRANULES_MAX / 64];
+
+    memset(replica->manifest, 0, granules_in(n->fleet) * sizeof *replica->manifest);
+    cluster_manifest(n->cluster, replica->manifest, filled);
     for (unsigned g = 0; g < granules_in(n->fleet); g++) {
         replica->manifest[g].has_items = replica->manifest[g].items_id == n->items_id[g];
         replica->value[g] = n->value[g];

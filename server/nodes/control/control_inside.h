@@ -55,7 +55,8 @@ struct cached_manifest {
     bool is_acked; /* the cluster knows that the standbys have it */
     bool is_recovering;
     unsigned quiet_turns;
-    struct manifest_entry *entries; /* for each granule */
+    struct manifest_entry *entries;     /* for each granule */
+    uint64_t filled[GRANULES_MAX / 64]; /* see cluster_manifest() */
 };
 
 struct control {

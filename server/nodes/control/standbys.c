@@ -50,19 +50,23 @@ static unsigned granules_of(const struct control *c)
 
 static void check_unchanged(const struct control *c)
 {
+    static const struct manifest_entry empty;
+    const struct cached_manifest *m = &c->manifest;
     struct manifest_entry *entries = malloc(granules_of(c) * sizeof *entries);
+    uint64_t filled[GRANULES_MAX / 64];
 
     if (entries == NULL)
         return;
-    cluster_manifest(c->cluster, entries);
+    cluster_manifest(c->cluster, entries, filled);
     for (unsigned g = 0, count = granules_of(c); g < count; g++) {
-        const struct manifest_entry *is = &entries[g], *was = &c->manifest.entries[g];
+        const struct manifest_entry *is = filled[g / 64] >> g % 64 & 1 ? &entries[g] : &empty;
+        const struct manifest_entry *was = m->filled[g / 64] >> g % 64 & 1 ? &m->entries[g] : &empty;
 
         CHECK(data_epoch_compare(&is->data_epoch, &was->data_epoch) == 0 && is->items_id == was->items_id);
         CHECK(process_equals(&is->source, &was->source) && process_equals(&is->recipient, &was->recipient));
         CHECK(is->transfer == was->transfer);
     }
-    CHECK(cluster_is_recovering(c->cluster) == c->manifest.is_recovering);
+    CHECK(cluster_is_recovering(c->cluster) == m->is_recovering);
     free(entries);
 }
 
@@ -70,14 +74,14 @@ static void check_unchanged(const struct control *c)
 static bool send_manifest(struct control *c)
 {
     struct cached_manifest *m = &c->manifest;
-    struct manifest_news news = {.manifest = m->entries, .granules = 0};
+    struct manifest_news news = {.manifest = m->entries};
 
     if (!m->is_current) {
-        cluster_manifest(c->cluster, m->entries);
+        cluster_manifest(c->cluster, m->entries, m->filled);
         m->is_recovering = cluster_is_recovering(c->cluster);
         m->is_current = true;
         m->is_acked = false;
-        news.granules = granules_of(c);
+        news.filled = m->filled;
     }
     news.is_recovering = m->is_recovering;
     news.counts = cluster_manifest_counts(c->cluster);

@@ -89,6 +89,10 @@ struct handover {
      * keep-memory grows with them. Otherwise 0. */
     unsigned usual_share;
     int64_t stretched_until_ms;
+    struct {
+        uint64_t routes_version;
+        unsigned leftovers, share;
+    } counted; /* the last arguments and result of present_share() */
     unsigned granules, closed_len, swept_len;
     _Atomic unsigned leftovers_len; /* other threads read it */
 };

@@ -40,18 +40,31 @@ static unsigned owned(const struct routes *r)
     return count;
 }
 
+/* Returns how many granules this node owns, serves, or still has items of. */
+static unsigned present_share(struct handover *h, const struct routes *r)
+{
+    unsigned share = 0;
+
+    if (h->counted.routes_version == r->version && h->counted.leftovers == h->leftovers_len)
+        return h->counted.share;
+    for (unsigned g = 0; g < h->granules; g++)
+        share += (unsigned)((r->view->owner[g] == r->self) | (r->holders[g] == ROUTE_HERE) | h->leftovers[g]);
+    h->counted.routes_version = r->version;
+    h->counted.leftovers = h->leftovers_len;
+    return h->counted.share = share;
+}
+
 /* keep-memory is meant for the usual share of a node. So it grows with the share for a while, until the items
  * of the additional granules have left again. Otherwise, new sessions would be refused during a restart. */
 static void stretch_keep(struct server *server)
 {
     struct handover *h = server->handover;
     const struct routes *r = atomic_load(&server->routes); /* only this thread replaces the routes */
-    unsigned share = 0;
+    unsigned share;
 
     if (h->usual_share == 0)
         return;
-    for (unsigned g = 0; g < h->granules; g++)
-        share += (unsigned)((r->view->owner[g] == r->self) | (r->holders[g] == ROUTE_HERE) | h->leftovers[g]);
+    share = present_share(h, r);
     if (share <= h->usual_share || clock_ticks_ms() >= h->stretched_until_ms)
         h->usual_share = 0;
     store_stretch_keep(server->store, h->usual_share > 0 ? share * 100 / h->usual_share - 99 : 0);

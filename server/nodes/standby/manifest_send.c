@@ -43,45 +43,49 @@ static bool is_same(const struct manifest_entry *a, const struct manifest_entry 
            process_equals(&a->source, &b->source) && process_equals(&a->recipient, &b->recipient);
 }
 
-static bool is_empty(const struct manifest_entry *b)
+/* Returns true if the standbys have to learn of the new entry. */
+static bool revise_entry(struct standby *s, unsigned g, struct manifest_entry b, bool *has_lost_source)
 {
-    return b->data_epoch.number == 0 && b->source.boots == 0 && b->recipient.boots == 0 &&
-           b->transfer == TRANSFER_NONE;
+    struct manifest_entry *was = &s->manifest.granules[g];
+
+    if (b.transfer != was->transfer)
+        flushes_forget(&s->manifest.flushes, g);
+    was->transfer = b.transfer;
+    b.has_items = b.data_epoch.number > 0 && b.items_id == s->opened[g];
+    if (s->is_source_stale[g])
+        b.source = nobody;
+    if (is_same(&b, was))
+        return false;
+    *has_lost_source |= was->source.boots > 0 && !process_equals(&was->source, &b.source);
+    if (b.recipient.boots > 0 && was->recipient.boots == 0)
+        s->yielded = s->version + 1;
+    if (was->has_items && b.has_items && !data_epoch_continues(&was->data_epoch, &b.data_epoch))
+        s->renamed = s->version + 1;
+    *was = b;
+    return true;
 }
 
-/* `news` has no granules if nothing has changed. So `opened` and `is_source_stale` may change only before new
+/* `news` has no entries if nothing has changed. So `opened` and `is_source_stale` may change only before new
  * routes, or together with the manifest. */
 static void revise(struct server *server, const struct manifest_news *news)
 {
+    static const struct manifest_entry empty;
     struct standby *s = server->standby;
-    uint64_t host = joint_keys_host(server->joint_keys).own, next = s->version + 1;
+    uint64_t host = joint_keys_host(server->joint_keys).own;
     bool differs = host != s->manifest.host, has_lost_source = false;
 
     s->manifest.host = host;
-    for (unsigned g = 0; g < news->granules; g++) {
-        struct manifest_entry b, *was = &s->manifest.granules[g];
+    for (unsigned word = 0; news->filled != NULL && word < GRANULES_MAX / 64; word++) {
+        for (uint64_t bits = s->filled[word] | news->filled[word]; bits != 0; bits &= bits - 1) {
+            unsigned g = word * 64 + (unsigned)__builtin_ctzll(bits);
+            bool is_filled = news->filled[word] >> g % 64 & 1;
 
-        if (is_empty(&news->manifest[g]) && is_empty(was)) /* most granules belong to other nodes */
-            continue;
-        b = news->manifest[g];
-        if (b.transfer != was->transfer)
-            flushes_forget(&s->manifest.flushes, g);
-        was->transfer = b.transfer;
-        b.has_items = b.data_epoch.number > 0 && b.items_id == s->opened[g];
-        if (s->is_source_stale[g])
-            b.source = nobody;
-        if (is_same(&b, was))
-            continue;
-        differs = true;
-        has_lost_source |= was->source.boots > 0 && !process_equals(&was->source, &b.source);
-        if (b.recipient.boots > 0 && was->recipient.boots == 0)
-            s->yielded = next;
-        if (was->has_items && b.has_items && !data_epoch_continues(&was->data_epoch, &b.data_epoch))
-            s->renamed = next;
-        *was = b;
+            differs |= revise_entry(s, g, is_filled ? news->manifest[g] : empty, &has_lost_source);
+        }
+        s->filled[word] = news->filled[word];
     }
     if (differs) {
-        s->version = next;
+        s->version++;
         tell_standbys(server, has_lost_source);
     }
 }
@@ -161,6 +165,7 @@ void manifest_adopt_flushes(struct server *server, unsigned g, const bool *datab
 
     flushes_forget(&s->manifest.flushes, g);
     s->manifest.granules[g].transfer = TRANSFER_RECIPIENT; /* or revise() would forget them */
+    s->filled[g / 64] |= UINT64_C(1) << g % 64;
     for (unsigned db = 0; db < STORE_DATABASES_MAX; db++) {
         if (databases[db])
             flushes_add(&s->manifest.flushes, db, g);

@@ -46,6 +46,7 @@ struct standby {
 
     /* ---- manifest_send.c ---- */
     struct manifest manifest;
+    uint64_t filled[GRANULES_MAX / 64];  /* its entries without a bit here are empty */
     uint64_t version;                    /* of the manifest */
     uint64_t renamed;                    /* the last version with a data epoch that no earlier one covers */
     uint64_t yielded;                    /* the last version in which a granule was given away */
