@@ -450,7 +450,8 @@ void leases_decide(struct cluster *c, int64_t now)
     if (now >= c->leases->round_us) {
         c->has_changes = true;
         leases_bind(c);
-        leases_look(c); /* leases that have ended must be known before questions are sent */
+        if (now >= c->leases->end_us || !c->leases->bound || c->dirty)
+            leases_look(c); /* leases that have ended must be known before questions are sent */
         round_of_questions(c, now);
     }
     leases_look(c);
