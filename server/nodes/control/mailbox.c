@@ -146,6 +146,13 @@ bool control_saw_failure(const struct control *c, int64_t within_ms)
     return failed_ms != 0 && clock_ticks_ms() - failed_ms < within_ms;
 }
 
+bool control_has_new_suspect(const struct control *c, int64_t within_ms)
+{
+    int64_t since_ms = atomic_load_explicit(&c->suspects_since_ms, memory_order_relaxed);
+
+    return since_ms != 0 && clock_ticks_ms() - since_ms < within_ms;
+}
+
 bool control_may_find_others(const struct control *c)
 {
     enum { SOON_MS = 15000 }; /* a node tries to reach each failed member after 10 s at the latest */
@@ -342,6 +349,10 @@ void mailbox_show_members(struct control *c)
             list_member(&seen.on_probation, r);
         count++;
     }
+    if (seen.members[MEMBER_SUSPECT] == 0)
+        c->suspects_since_ms = 0;
+    else if (c->suspects_since_ms == 0)
+        c->suspects_since_ms = clock_ticks_ms();
     known = calloc(count, sizeof *known);
     cursor = 0;
     for (size_t i = 0; known != NULL && i < count; i++) {

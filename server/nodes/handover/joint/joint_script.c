@@ -354,7 +354,7 @@ static bool is_late_script(const struct exec *x, const struct command *c, const 
 /* Why a late script could not get an undeclared key if it began now. */
 enum blocker {
     BLOCKER_NONE,
-    BLOCKER_MOVES,  /* slots are changing their node */
+    BLOCKER_MOVES,  /* slots are changing their node, or soon will unless a suspect answers again */
     BLOCKER_LINK,   /* a link is being replaced, or the joint node is not known yet */
     BLOCKER_FLUSH,  /* a home takes its keys back for a flush */
     BLOCKER_RETURN, /* the keys of its hash tag are on their way home */
@@ -366,6 +366,8 @@ static enum blocker script_blocker(const struct exec *x)
 {
     const struct routes *r = x->worker->routes.routes;
 
+    if (control_has_new_suspect(x->server->control, MOVES_MS))
+        return BLOCKER_MOVES;
     if (r->moving_since.ms != 0 && since(x->steady, r->moving_since).ms < MOVES_MS &&
         (r->view->moving > 0 || gives_items(x)))
         return BLOCKER_MOVES;
