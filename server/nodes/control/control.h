@@ -75,7 +75,8 @@ bool control_has_quorum(const struct control *control);
 bool control_has_confirmed_failures(const struct control *control);
 /* Returns true if a member was declared dead within this time. */
 bool control_saw_failure(const struct control *control, int64_t within_ms);
-/* Returns true if a member is suspect, and none was this long ago. */
+/* Returns true if a member has become suspect within this time, and one still is. Members on probation do not
+ * count, because they own no slots and may be suspected again and again. */
 bool control_has_new_suspect(const struct control *control, int64_t within_ms);
 
 /* Reports what the data links know about another node: control_vouch() that it has replied, and

@@ -138,8 +138,8 @@ struct control {
     _Atomic uint64_t brought[GRANULES_MAX / 64]; /* the same for control_brought() */
     _Atomic bool has_flushed;
     _Atomic bool draining;
-    _Atomic int64_t failed_ms;         /* when this node last declared another one dead; 0: never */
-    _Atomic int64_t suspects_since_ms; /* since when some member is suspect; 0: none is */
+    _Atomic int64_t failed_ms;    /* when this node last declared another one dead; 0: never */
+    _Atomic int64_t suspected_ms; /* for control_has_new_suspect(); 0: there is none */
     _Atomic bool has_joined, has_quorum;
     /* When this node last declared another one dead, on the clock of the transport. 0: the voters have
      * answered since. */

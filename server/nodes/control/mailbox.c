@@ -148,7 +148,7 @@ bool control_saw_failure(const struct control *c, int64_t within_ms)
 
 bool control_has_new_suspect(const struct control *c, int64_t within_ms)
 {
-    int64_t since_ms = atomic_load_explicit(&c->suspects_since_ms, memory_order_relaxed);
+    int64_t since_ms = atomic_load_explicit(&c->suspected_ms, memory_order_relaxed);
 
     return since_ms != 0 && clock_ticks_ms() - since_ms < within_ms;
 }
@@ -340,19 +340,19 @@ void mailbox_show_members(struct control *c)
     const struct record *r;
     struct known_member *known;
     size_t count = 0;
+    bool has_suspect = false;
 
     while ((r = membership_next(members, &cursor)) != NULL) {
         seen.members[r->state]++;
+        has_suspect |= r->state == MEMBER_SUSPECT && r->probation == 0;
         if (r->state != MEMBER_ALIVE)
             list_member(&seen.absent, r);
         else if (r->probation != 0)
             list_member(&seen.on_probation, r);
         count++;
     }
-    if (seen.members[MEMBER_SUSPECT] == 0)
-        c->suspects_since_ms = 0;
-    else if (c->suspects_since_ms == 0)
-        c->suspects_since_ms = clock_ticks_ms();
+    if (!has_suspect)
+        c->suspected_ms = 0;
     known = calloc(count, sizeof *known);
     cursor = 0;
     for (size_t i = 0; known != NULL && i < count; i++) {
