@@ -261,6 +261,8 @@ $(OBJ)/%.o: %.c config.mk
 # other dead.
 $(OBJ_tsan)/cluster/voters/%.o $(OBJ_tsan)/cluster/holders/%.o $(OBJ_tsan)/cluster/granule/%.o $(OBJ_tsan)/cluster/placement.o: \
     CFLAGS += -fno-sanitize=thread
+# This file shares no memory with other threads. The sanitizer would add seconds to each dictionary, and RESTORE waits for it.
+$(OBJ_tsan)/server/pack/choose.o: CFLAGS += -fno-sanitize=thread
 
 # tests/coverage/measure chooses the objects that count their lines.
 ifeq ($(VARIANT),coverage)
