@@ -153,6 +153,7 @@ static void queue(struct file *s, struct net_packet *p)
 {
     p->arrives = world->now + trip(s->own, s->other, p->len);
     packets_add(&s->out, p);
+    s->last_sent = world->now;
     if (s->unacked_since == 0)
         s->unacked_since = world->now;
     plan(s, p->arrives);

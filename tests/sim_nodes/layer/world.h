@@ -72,7 +72,7 @@ struct file {
     bool connects, has_sent_fin, has_fin, is_dead, is_closed, resets_at_close;
     bool is_due; /* an event is planned for it */
     int error;
-    int64_t unacked_since, last_ack, pause, longest_pause, user_timeout;
+    int64_t unacked_since, last_sent, last_ack, pause, longest_pause, user_timeout;
 };
 
 struct process {

@@ -123,6 +123,7 @@ WRAP(int, getsockopt, int fd, int level, int name, void *value, socklen_t *len)
         s->error = 0;
     } else if (level == IPPROTO_TCP && name == TCP_INFO) {
         struct tcp_info info = {.tcpi_unacked = s->unacked_since != 0,
+                                .tcpi_last_data_sent = (uint32_t)((world->now - s->last_sent) / MS),
                                 .tcpi_last_ack_recv = (uint32_t)((world->now - s->last_ack) / MS),
                                 .tcpi_retransmits = s->pause > 200 * MS, /* the first one was lost, too */
                                 .tcpi_snd_wnd = 1};

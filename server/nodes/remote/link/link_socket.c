@@ -39,14 +39,16 @@ static void forget_in_time(struct link *l, int64_t most)
     setsockopt(l->fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &ms, sizeof ms);
 }
 
-/* Returns true if the other machine acknowledges what it gets, or reports that it has no room for more. */
+/* Returns true if the other machine acknowledges what it gets, or reports that it has no room for more.
+ * After a quiet time, the last ACK is old, and the one for new data may still be under way. */
 static bool is_confirmed(const struct link *l)
 {
     struct tcp_info info = {0};
     socklen_t len = sizeof info;
 
     return getsockopt(l->fd, IPPROTO_TCP, TCP_INFO, &info, &len) == 0 &&
-           (info.tcpi_unacked == 0 || info.tcpi_last_ack_recv < LOOK_MS);
+           (info.tcpi_unacked == 0 || info.tcpi_last_ack_recv < LOOK_MS ||
+            (info.tcpi_last_data_sent < LOOK_MS && info.tcpi_retransmits == 0));
 }
 
 bool link_works(struct link *l)
