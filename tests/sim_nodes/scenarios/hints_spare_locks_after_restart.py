@@ -1,4 +1,6 @@
 """A node is cut off with failed deletes. Clients take locks on these keys, and then the others restart from their files."""
+import re
+
 from machine import sleep
 
 SETUP = {"nodes": 4, "save_files": True}
@@ -18,6 +20,6 @@ def play(s):
         s.stop(1, 2, 3)
         for k in 1, 2, 3:
             s.nodes.start(k)
-        s.until(lambda: s.logged("items=60 of=60", 2))
+        s.until(lambda: sum(int(n) for k in (1, 2, 3) for n in re.findall(r"items=(\d+) of=", s.log_of(k))) == 60)
     s.until(lambda: s.info(4, "cluster_hints_waiting") == 0, look=0.1)
     assert [s.ask(1, "EXISTS", *keys) for keys in (older, values, newer)] == [0, 0, 20]
