@@ -469,6 +469,8 @@ static bool read_last(struct conn *c)
 {
     if (c->asked_all || c->paused || c->draining)
         return true;
+    if (c->session.parked == PARK_CALL && c->worker->finishing)
+        return true; /* nothing can be read before wake() */
     c->asked_all = true;
     return read_turn(c);
 }
@@ -571,7 +573,7 @@ static bool wake(struct conn *c, enum park_outcome outcome)
         s->outcome = outcome;
     conn_unpark(c);
     if (!c->paused)
-        return resume_woken(c) && (!c->finishing || !is_answered(c) || end_of_output(c));
+        return resume_woken(c) && (!c->finishing || (read_last(c) && (!is_answered(c) || end_of_output(c))));
     /* The request is tried again when the client has read its replies. Until then, other clients that wait
      * for the same key may go first. */
     hooks.lose_turn(c->worker, s);
