@@ -92,7 +92,9 @@ def push_beside_paused_push(s):
         paused, free = s.key_of(2, name), s.key_of(3, name)
         subscriber("SUBSCRIBE", name)
         assert s.ask(2, "CLIENT", "PAUSE", 500, "WRITE") == "OK"
-        client.send(*fan_out(paused), *fan_out(free), ["PUBLISH", name, "done"])
+        with s.frozen(1):  # the network may split the pipeline, and only requests that were read together can overtake
+            client.send(*fan_out(paused), *fan_out(free), ["PUBLISH", name, "done"])
+            sleep(0.01)
         s.until(lambda: s.ask(3, "EXISTS", free) == 1, look=0.01)
         assert s.ask(2, "EXISTS", paused) == 0
         subscriber.receive()
