@@ -20,5 +20,6 @@ def play(s):
             for k in crashed:
                 s.start(k)
             s.until_voting()
-        assert s.ask(4, "SET", "kept:key", "value") == "OK"
-    assert s.logged("event=cluster_begins_empty", 4)
+        assert s.ask(4, "SET", "kept:key", "value", "NX") == "OK"
+    # Three new voters may have formed a cluster before node 4 finds them. If it joins that one, it alone drops keys.
+    assert s.logged("event=cluster_begins_empty", 4) or (3 in wiped and s.logged("event=kept_slots_lost", 4))
