@@ -3,7 +3,7 @@ from machine import now
 from scenarios.common import standbys
 from steps import between
 
-SETUP = {"options": standbys.OPTIONS}
+SETUP = {"options": standbys.OPTIONS, "preempt_max": 0.0002}
 ROUND_TRIP, WRITES = 0.02, 30
 
 
