@@ -94,8 +94,10 @@ values_around_drops() # REDIS-PORT MEMCACHED-PORT
     start_cluster 3
     values_around_drops "${PORTS[0]}" "${MC_PORTS[0]}"
     scene stored_twice_after_drop "${PORTS[0]}"
-    is OK at 0 CONFIG SET herd-protect '* park 0'
-    is OK at 0 FLUSHALL
+}
+
+@test "with a rule, a value that was loaded after a drop stays, also through another node" {
+    start_cluster 3 --herd-protect '* park 0'
     values_around_drops "${PORTS[1]}" "${MC_PORTS[1]}"
 }
 
