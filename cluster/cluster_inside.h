@@ -97,9 +97,6 @@ static inline bool granule_may_name_dead(const struct cluster *c, unsigned g)
     return c->dirty || !(c->all_live[g / 64] >> g % 64 & 1);
 }
 
-/* Granules are too far apart for the processor to read ahead by itself. Their number is a power of two. */
-#define PREFETCH_GRANULE(c, g, field) __builtin_prefetch(&(c)->granules[(g) & (granules_of(c) - 1)].field)
-
 static inline unsigned next_active(const struct cluster *c, unsigned g, bool or_doubtful)
 {
     for (; g < granules_of(c); g = (g / 64 + 1) * 64) {

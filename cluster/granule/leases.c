@@ -268,10 +268,8 @@ void leases_begin_empty(struct cluster *c, unsigned g)
 
 bool leases_vouched(const struct cluster *c, unsigned g)
 {
-    const struct leases *l = c->leases;
-
     return lease_runs(&c->granules[g].lease) &&
-           serving_lease_is_vouched(&l->terms, &c->granules[g].lease, cluster_now(c));
+           serving_lease_is_vouched(&c->leases->terms, &c->granules[g].lease, cluster_now(c));
 }
 
 /* The next holder can keep the items only if a majority of the voters vouches for them. The voters do so a
@@ -280,10 +278,11 @@ bool leases_may_yield(const struct cluster *c, unsigned g)
 {
     const struct leases *l = c->leases;
 
-    if (!leases_are_used(c))
-        return true;
-    if (!l->bound)
-        return !l->first;
+    if (!cluster_is_bound(c))
+        return !leases_are_used(c) || !l->first;
+    /* A recipient would get the items past voters that have sided with the standby (rule 8 of voter.h). */
+    if (standbys_exist(c) && c->granules[g].lease.state == LEASE_ASKS_WITH_ITEMS && cluster_has_quorum(c))
+        return false;
     /* Only this node can prove that a raised data epoch stands for the same items. */
     if (!lease_runs(&c->granules[g].lease))
         return c->granules[g].lease.former.number == 0;
@@ -535,9 +534,6 @@ void leases_check(const struct cluster *c)
         voter_check(&c->leases->voter);
     vouches_check(c);
     for (unsigned g = 0; leases_are_used(c) && g < granules_of(c); g++) {
-        PREFETCH_GRANULE(c, g + 6, lease.state);
-        PREFETCH_GRANULE(c, g + 6, failover.promotion);
-        PREFETCH_GRANULE(c, g + 6, yielded.is_announced);
         if (granule_is_active(c, g))
             serving_lease_check(&c->leases->terms, &c->granules[g].lease);
         else

@@ -20,6 +20,12 @@ void leases_given(struct cluster *c, unsigned g)
 {
     if (!leases_are_used(c) || lease_runs(&c->granules[g].lease))
         return;
+    /* Voters that have granted a claim refuse the donor's data epoch until the claim is withdrawn. */
+    if (lease_is_takeover(&c->granules[g].lease)) {
+        if (wait_for_voters(c, g, cluster_now(c)))
+            return; /* a replica must be taken over as a whole (rule 8 of voter.h) */
+        failover_review(c, g, SERVING_LEASE_BEGIN);
+    }
     /* The wait for the data epoch begins now, even if this node has wanted the granule before. */
     c->granules[g].lease.since_us = 0;
     if (c->granules[g].lease.state != LEASE_IDLE)
