@@ -276,10 +276,8 @@ bool leases_vouched(const struct cluster *c, unsigned g)
  * moment after a lease has begun or the data epoch was raised. */
 bool leases_may_yield(const struct cluster *c, unsigned g)
 {
-    const struct leases *l = c->leases;
-
     if (!cluster_is_bound(c))
-        return !leases_are_used(c) || !l->first;
+        return !leases_are_used(c) || !c->leases->first;
     /* A recipient would get the items past voters that have sided with the standby (rule 8 of voter.h). */
     if (standbys_exist(c) && c->granules[g].lease.state == LEASE_ASKS_WITH_ITEMS && cluster_has_quorum(c))
         return false;
@@ -290,7 +288,7 @@ bool leases_may_yield(const struct cluster *c, unsigned g)
     return leases_vouched(c, g) &&
            (!standbys_exist(c) ||
             (leases_answering(c) &
-             ~serving_lease_vouched(&l->terms, &c->granules[g].lease, cluster_now(c))) == 0);
+             ~serving_lease_vouched(&c->leases->terms, &c->granules[g].lease, cluster_now(c))) == 0);
 }
 
 /* After the whole cluster was stopped, this node has items from its save-file. It may serve them if a

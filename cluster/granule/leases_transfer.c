@@ -16,18 +16,19 @@ void leases_yield(struct cluster *c, unsigned g, const struct node_process *to)
     c->granules[g].is_served = false;
 }
 
+/* Voters that have granted a claim refuse the donor's data epoch until the claim is withdrawn. But it goes on
+ * if its holder is still dead, or if this node already serves a part of the replica (rule 8 of voter.h). */
 void leases_given(struct cluster *c, unsigned g)
 {
     if (!leases_are_used(c) || lease_runs(&c->granules[g].lease))
         return;
-    /* Voters that have granted a claim refuse the donor's data epoch until the claim is withdrawn. */
     if (lease_is_takeover(&c->granules[g].lease)) {
-        if (wait_for_voters(c, g, cluster_now(c)))
-            return; /* a replica must be taken over as a whole (rule 8 of voter.h) */
-        failover_review(c, g, SERVING_LEASE_BEGIN);
+        if (cluster_life(c, &c->granules[g].failover.claim.dead) == HOLDER_LIVES &&
+            !wait_for_voters(c, g, cluster_now(c)))
+            failover_review(c, g, SERVING_LEASE_BEGIN);
+        return;
     }
-    /* The wait for the data epoch begins now, even if this node has wanted the granule before. */
-    c->granules[g].lease.since_us = 0;
+    c->granules[g].lease.since_us = 0; /* the wait for the data epoch begins only now */
     if (c->granules[g].lease.state != LEASE_IDLE)
         granule_release(&c->granules[g]);
 }
