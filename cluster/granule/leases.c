@@ -278,7 +278,7 @@ bool leases_may_yield(const struct cluster *c, unsigned g)
 {
     if (!cluster_is_bound(c))
         return !leases_are_used(c) || !c->leases->first;
-    /* A recipient would get the items past voters that have sided with the standby (rule 8 of voter.h). */
+    /* A transfer would bypass the voters that have sided with the standby (rule 8 of voter.h). */
     if (standbys_exist(c) && c->granules[g].lease.state == LEASE_ASKS_WITH_ITEMS && cluster_has_quorum(c))
         return false;
     /* Only this node can prove that a raised data epoch stands for the same items. */

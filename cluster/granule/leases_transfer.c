@@ -16,7 +16,7 @@ void leases_yield(struct cluster *c, unsigned g, const struct node_process *to)
     c->granules[g].is_served = false;
 }
 
-/* Voters that have granted a claim refuse the donor's data epoch until the claim is withdrawn. But it goes on
+/* Voters that have granted a claim refuse the donor's data epoch until it is withdrawn. The claim stays open
  * if its holder is still dead, or if this node already serves a part of the replica (rule 8 of voter.h). */
 void leases_given(struct cluster *c, unsigned g)
 {
