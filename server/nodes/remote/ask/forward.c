@@ -328,6 +328,8 @@ static bool is_given_up(const struct exec *x, const struct forward *f, const str
 
     if (outage == OUTAGE_NONE)
         return false;
+    if (node == ROUTE_NOBODY && x->asked != NULL && outage_may_lack_quorum(x))
+        return true; /* only the asking node can let a whole pipeline wait once */
     *end = outage_end(x, outage, max_wait_of(x, f, e, key), a->deadline);
     /* At the request's own deadline, is_over() decides, because the node may turn out to be only busy. */
     if (outage == OUTAGE_SUSPECTED && end->ms == a->deadline.ms)

@@ -7,6 +7,7 @@
 #include "server/herd/protect.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/remote/ask/hints.h"
+#include "server/nodes/remote/ask/late_delete.h"
 #include "server/nodes/remote/link/detour.h"
 #include "server/nodes/remote/link/link.h"
 
@@ -51,6 +52,19 @@ static bool fails_over(const struct exec *x, struct slice name)
            since(x->steady, r->failed_at).ms < FAILOVER_LEASES * (int64_t)x->options->cluster_lease_ms;
 }
 
+/* After one lease, control_has_majority() knows. Until then, even dead voters count as answering. */
+bool outage_may_lack_quorum(const struct exec *x)
+{
+    return serving_is_strict(&x->server->serving) && !control_has_confirmed_failures(x->server->control) &&
+           control_saw_failure(x->server->control, x->options->cluster_lease_ms);
+}
+
+/* For a forwarded request, the asking node decides. A late delete waits on purpose. */
+static bool may_await_quorum(const struct exec *x)
+{
+    return x->asked == NULL && outage_may_lack_quorum(x) && !late_delete_waits(x->worker, x->guard);
+}
+
 static bool has_poor_path(const struct exec *x, const struct link *l)
 {
     return l != NULL && link_path_is_poor(&l->path, x->steady);
@@ -86,6 +100,8 @@ enum outage outage_of(const struct exec *x, uint16_t node, const struct ask *las
         return OUTAGE_HERE;
     if ((node == ROUTE_NOBODY || is_refused) && fails_over(x, name))
         return OUTAGE_CERTAIN;
+    if (node == ROUTE_NOBODY && may_await_quorum(x))
+        return OUTAGE_SUSPECTED;
     if (node == ROUTE_NOBODY)
         return routes_are_long_unserved(x->worker) ? OUTAGE_SUSPECTED : OUTAGE_GAP;
     if (link_is_bad(l = links_to(x->worker->links, node)))
@@ -94,7 +110,7 @@ enum outage outage_of(const struct exec *x, uint16_t node, const struct ask *las
         return OUTAGE_SUSPECTED;
     /* The other node may have passed the request on to a third one that does not answer. */
     if ((was_asked && (last->cut_off || last->end == CALL_LOST)) || (is_refused && last->through) ||
-        (is_refused && !control_has_majority(x->server->control)))
+        (is_refused && (!control_has_majority(x->server->control) || may_await_quorum(x))))
         return OUTAGE_SUSPECTED;
     return OUTAGE_NONE;
 }

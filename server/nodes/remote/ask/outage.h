@@ -38,6 +38,9 @@ enum max_wait outage_max_wait(const struct exec *x, uint32_t flags, struct slice
 /* The same for a request with one key. A delete with noreply waits longer if it can get no hint. */
 enum max_wait outage_max_wait_of(const struct exec *x, const struct entry *e, const struct key *key);
 
+/* Returns true if a member has just failed, and no quorum has answered since. Without one, the recipient of a
+ * slot gets no lease. */
+bool outage_may_lack_quorum(const struct exec *x);
 /* `node` serves the key by the routes: a member or ROUTE_NOBODY. `last` is the last attempt, or NULL. `name`
  * has no data if the request has no single key. */
 enum outage outage_of(const struct exec *x, uint16_t node, const struct ask *last, struct slice name);
