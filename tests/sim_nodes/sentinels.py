@@ -7,7 +7,7 @@ import sentinel_history
 import steps
 from connection import Connection
 from history import OK, Operation
-from machine import now, sleep
+from machine import connect, now, sleep
 from sentinel_history import MASTER, SLOTS
 from workload import Gone, Workload
 
@@ -50,6 +50,14 @@ def start_apart(w):
     w.fault("node %d starts again, and is cut off" % k, begin, lambda: steps.change_routes_by(-1, routes, cuts=1), w.faulty)
 
 
+class SingleAttempt(Connection):
+    """Raises OSError if the port is closed. A node that is just stopping may never open it again."""
+
+    def connect(self):
+        self.socket = connect((self.hosts[0], self.ports[0]), self.timeout)
+        self.file = self.socket.makefile("rb")
+
+
 class Sentinels(Workload):
     NAME = "sentinels"
 
@@ -78,7 +86,7 @@ class Sentinels(Workload):
                     self.watch_process(k)
 
     def watch_process(self, k):
-        with contextlib.closing(Connection(k, SENTINEL_PORT, TIMEOUT_S)) as client:
+        with contextlib.closing(SingleAttempt(k, SENTINEL_PORT, TIMEOUT_S)) as client:
             life = self.nodes.life_of(k)
             for turn in itertools.count():
                 self.answers.append(self.ask(k, client, life))
