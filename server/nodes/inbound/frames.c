@@ -313,6 +313,10 @@ static bool gather_frames(struct worker *w, struct inbound *inbound, struct disp
             b->entries[first].begin = begin;
             b->entries[first].end = b->end;
         }
+        /* The answer has to be sent first. The next frame may be a script that needs these keys again, or may
+         * wait for one. */
+        if (header.kind == PEER_MOVE && b->end < in->len)
+            return true;
     }
     return true;
 }
@@ -701,7 +705,7 @@ static enum dispatch_status serve_link(struct worker *w, struct inbound *inbound
         in->consumed = b->end;
         if (b->status == PARSE_MORE)
             return is_out_of_seal(inbound, in) ? DISPATCH_CLOSE : DISPATCH_MORE;
-        if (w->out.len + w->out.pinned_bytes >= FULL_BYTES)
+        if (b->len == 0 /* after a MOVE */ || w->out.len + w->out.pinned_bytes >= FULL_BYTES)
             return DISPATCH_FULL;
     }
 }

@@ -475,11 +475,13 @@ enum peer_status joint_serve_back(struct worker *w, const struct node_question *
     if (process !=
         joint_keys_process(w->server->joint_keys)) /* the keys were lost with the process that had them */
         return PEER_OK;
+    w->server->withheld_moves++; /* a script may get the turn between two keys */
     while (joint_cut_back(&body, &number, &db, &name)) {
         struct key key = store_key_in(w->server->store, db, name);
 
         serve_back_key(w, q, &key, number, out, begun);
     }
+    w->server->withheld_moves--;
     return PEER_OK;
 }
 

@@ -358,7 +358,7 @@ enum blocker {
     BLOCKER_LINK,   /* a link is being replaced, or the joint node is not known yet */
     BLOCKER_FLUSH,  /* a home takes its keys back for a flush */
     BLOCKER_RETURN, /* the keys of its hash tag are on their way home */
-    BLOCKER_STANDBY /* an answer with keys waits for the standby, and no worker would send it */
+    BLOCKER_ANSWER  /* an answer with keys is unfinished or withheld, and no worker would send it */
 };
 
 /* A move that takes longer than usual may be stuck, so it blocks scripts only in its beginning. */
@@ -376,7 +376,7 @@ static enum blocker script_blocker(const struct exec *x)
     if (joint_keys_has_priority(x->server->joint_keys, WAITER_FLUSH_ELSEWHERE, x->steady))
         return BLOCKER_FLUSH;
     /* Other workers can withhold more answers until the script is alone. */
-    return x->alone && x->server->withheld_moves > 0 ? BLOCKER_STANDBY : BLOCKER_NONE;
+    return x->alone && x->server->withheld_moves > 0 ? BLOCKER_ANSWER : BLOCKER_NONE;
 }
 
 /* Lets a request wait that has changed nothing, even if it is alone. Returns false if it must not wait. */
@@ -404,7 +404,7 @@ static bool waits_for_blocker(struct exec *x, enum blocker blocker)
             wait_budget_charge(x, after(x->steady, (span){-timeout_ms / 2}));
         return false;
     }
-    if (blocker == BLOCKER_STANDBY && since(x->steady, began).ms >= PRIORITY_MS)
+    if (blocker == BLOCKER_ANSWER && since(x->steady, began).ms >= PRIORITY_MS)
         joint_keys_give_priority(x->server->joint_keys, WAITER_SCRIPT, after(x->steady, (span){PRIORITY_MS}));
     return park(x, (span){MOVES_MS + timeout_ms}, (span){JOINT_LOOK_MS});
 }
