@@ -1,7 +1,10 @@
 """All nodes stop. One has gone, and the others wait for a frozen one. Scripts do not wait for keys that cannot come."""
+import re
+
 from machine import sleep
 
 SETUP = {"nodes": 5, "latency": 0.002}
+STOPPING = re.compile(r"event=member_(?!joined)\w+ node=(\w+) .* weight=0 ")
 
 
 def play(s):
@@ -15,6 +18,7 @@ def play(s):
     sleep(0.001)
     with s.frozen(late):
         s.until_stopped(gone)
+        s.until(lambda: len(set(STOPPING.findall(s.log_of(joint)))) == 4)  # gossip may miss a node at first
         for script in ["return redis.call('GET', ARGV[1])", 0, abroad], ["return 1", 2, own, abroad]:
             with s.within(1.5):
                 client.send(*[["EVAL", *script]] * 4)
