@@ -170,7 +170,7 @@ struct server {
     struct standby *standby;
     _Atomic uint64_t fence;          /* all replies wait for this group of the journal; 0: there is none */
     _Atomic uint32_t fence_count;    /* how many standbys this node has fenced */
-    _Atomic uint32_t withheld_moves; /* answers to MOVE that are being written, or wait for the standby */
+    _Atomic uint32_t withheld_moves; /* answers to MOVE that are unfinished, withheld or partly sent */
     struct journal *journal;         /* the changes of kept keys; journal/core/journal.h */
     struct aof *aof;                 /* the option appendonly; aof/aof.h */
     struct backup *backup;           /* journal/backup.h */

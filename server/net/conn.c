@@ -145,6 +145,7 @@ void conn_close(struct conn *c)
 {
     if (c->answered)
         (void)group_io_settle(c);
+    conn_set_unsent_move(c, 0);
     if (c->worker != NULL)
         leave_worker(c);
     tls_free(&c->tls);
@@ -169,8 +170,11 @@ static bool makes_progress(const struct conn *c, uint64_t bytes_in)
 
 const char *conn_overdue(struct conn *c, int64_t ticks_ms, int64_t limit_ms)
 {
+    enum { MOVE_STALLED_MS = 200 };
     uint64_t bytes_in = atomic_load_explicit(&c->session.bytes_in, memory_order_relaxed);
 
+    if (c->taken_ms != 0 && ticks_ms - c->taken_ms > MOVE_STALLED_MS)
+        conn_set_unsent_move(c, 0); /* a node that does not read must not hold scripts back */
     if (c->begun_ms != 0 && makes_progress(c, bytes_in)) {
         c->begun_ms = ticks_ms;
         c->begun_bytes = bytes_in;

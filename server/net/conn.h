@@ -41,6 +41,7 @@ struct conn {
     bool sends_much;           /* its last turn has brought more bytes than can be read ahead */
     bool answered;             /* its replies are sent together with those of its group (group_io.h) */
     bool must_withhold;        /* the replies of this turn were uncommitted when its term was checked */
+    uint32_t unsent_move;      /* see conn_set_unsent_move() */
     struct out pending;        /* replies that the kernel did not accept yet */
     struct withheld *withheld; /* replies that must not be sent yet, see withheld.h */
     struct conn *holding_next, *holding_prev; /* in the worker's list `holding` */

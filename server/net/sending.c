@@ -14,6 +14,15 @@
 
 enum { IOVECS = 64 };
 
+void conn_set_unsent_move(struct conn *c, size_t bytes)
+{
+    if (c->unsent_move == 0 && bytes > 0)
+        c->worker->server->withheld_moves++;
+    else if (c->unsent_move > 0 && bytes == 0)
+        c->worker->server->withheld_moves--;
+    c->unsent_move = bytes < UINT32_MAX ? (uint32_t)bytes : UINT32_MAX;
+}
+
 /* Calls send() once. Returns the number of bytes sent, 0 if the kernel accepts no more, or -1 if the client
  * has disconnected. */
 static ssize_t send_some(struct conn *c, struct out *out)
@@ -45,6 +54,8 @@ static ssize_t send_some(struct conn *c, struct out *out)
         return errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR ? 0 : -1;
     counter_add(c->worker->exec.counters, net_output_bytes, n);
     session_count(&c->session.bytes_out, (uint64_t)n);
+    if (c->unsent_move > 0)
+        conn_set_unsent_move(c, (size_t)n < c->unsent_move ? c->unsent_move - (size_t)n : 0);
     return n;
 }
 

@@ -22,6 +22,11 @@ bool conn_send_turn(struct conn *conn);
  * connection. */
 bool conn_keep_unsent(struct conn *conn, const uint8_t *data, size_t len);
 
+/* Notes how many more bytes a link has to send until the items of a move have left. Until then, it counts in
+ * server->withheld_moves, because no worker sends while a script waits for such an item. */
+enum { MOVE_UNFINISHED = INT32_MAX /* in place of `bytes`, while the answer is being written */ };
+void conn_set_unsent_move(struct conn *link, size_t bytes);
+
 /* Returns client-output-buffer-limit, or the separate limit for subscribers or for links. */
 size_t conn_output_limit(const struct conn *conn);
 /* Returns true if so many bytes are pending that the connection must be closed, and logs this. */

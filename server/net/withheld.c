@@ -251,6 +251,8 @@ static void release(struct conn *c)
                 return;
             }
             out_move(&c->pending, &c->withheld->out);
+            if (c->withheld->fence_count != 0)
+                conn_set_unsent_move(c, out_pending(&c->pending));
             some = true;
         } else if (!some && is_overdue(c)) {
             conn_close(c);

@@ -4,6 +4,7 @@
 #include "server/base/gate.h"
 #include "server/core/node_question.h"
 #include "server/core/state.h"
+#include "server/net/sending.h"
 #include "server/nodes/control/routes.h"
 #include "server/net/withheld.h"
 #include "server/nodes/remote/link/peer_clock.h"
@@ -159,6 +160,8 @@ bool inbound_answer_node(struct worker *w, const struct inbound *inbound, const 
     if (kind->waits_for_changes && w->server->standby != NULL)
         alive =
             hold(w, inbound, header, mark, pins, header->kind == PEER_MOVE ? question.fence_count + 1 : 0);
+    if (inbound->link->unsent_move == MOVE_UNFINISHED)
+        conn_set_unsent_move(inbound->link, out_pending(&inbound->link->pending) + out_pending(out));
     if (may_withhold_move)
         w->server->withheld_moves--;
     return alive;

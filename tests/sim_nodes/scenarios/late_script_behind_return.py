@@ -2,7 +2,8 @@
 It must send the key before it runs the script, because the home cannot lend a key that it is still waiting for."""
 from machine import sleep
 
-SCRIPT = "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1])"
+SETUP = {"options": {"pack": "no"}}
+SCRIPT = "redis.call('INCR', KEYS[1]) return redis.call('STRLEN', ARGV[1])"
 
 
 def play(s):
@@ -10,14 +11,16 @@ def play(s):
     sleep(3)  # the moves of the start would hold the script back
     joint = s.joint_node()
     home = joint % 3 + 1
-    counter, key = s.key_of(joint), s.key_of(home)
     worker, reader = s.client(home), s.cluster_client(home)
-    assert worker("EVAL", SCRIPT, 1, counter, key) == 1
-    sleep(0.1)  # a key that has just arrived is not returned
-    with s.frozen(joint):
-        reader.send(["GET", key])
-        sleep(0.01)
-        worker.send(["EVAL", SCRIPT, 1, counter, key])
-        sleep(0.01)
-    assert worker.receive() == 2
-    assert reader.receive() in ("1", "2")
+    for key, size in zip(s.keys_of(home), [1, 900_000]):  # the second answer needs several turns
+        request = ["EVAL", SCRIPT, 1, s.key_of(joint), key]
+        worker("SET", key, "x" * size)
+        assert worker(*request) == size
+        sleep(0.1)  # a key that has just arrived is not returned
+        with s.frozen(joint):
+            reader.send(["STRLEN", key])
+            sleep(0.01)
+            worker.send(request)
+            sleep(0.01)
+        with s.within(0.4):
+            assert worker.receive() == reader.receive() == size

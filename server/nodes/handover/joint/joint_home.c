@@ -7,6 +7,7 @@
 #include "server/core/state.h"
 #include "server/core/watch.h"
 #include "server/herd/moves/moving_loads.h"
+#include "server/net/sending.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/handover/joint/joint_inside.h"
@@ -439,12 +440,15 @@ static void serve_back_key(struct worker *w, const struct node_question *q, cons
 {
     struct joint_keys *j = w->server->joint_keys;
     struct slice name = {key->data, key->len};
+    bool stays;
 
     joint_begin_alone(w, key);
-    switch (joint_is_busy(w) ? RETURN_LATER : joint_keys_return(j, key->db, name, number, w->steady)) {
+    stays = joint_is_busy(w) || joint_keys_has_priority(j, WAITER_SCRIPT, w->steady);
+    switch (stays ? RETURN_LATER : joint_keys_return(j, key->db, name, number, w->steady)) {
     case RETURN_NONE: move_give_lost(w, q, key, out); break;
     case RETURN_LATER: move_give_no_item(q, out, TAKEN_LATER); break;
     case RETURN_NOW:
+        conn_set_unsent_move(conn_of(q->link), MOVE_UNFINISHED); /* a script may get the next turn */
         if (send_item(w, q, key, out, begun))
             joint_keys_forget(j, key->db, name);
     }
@@ -475,13 +479,11 @@ enum peer_status joint_serve_back(struct worker *w, const struct node_question *
     if (process !=
         joint_keys_process(w->server->joint_keys)) /* the keys were lost with the process that had them */
         return PEER_OK;
-    w->server->withheld_moves++; /* a script may get the turn between two keys */
     while (joint_cut_back(&body, &number, &db, &name)) {
         struct key key = store_key_in(w->server->store, db, name);
 
         serve_back_key(w, q, &key, number, out, begun);
     }
-    w->server->withheld_moves--;
     return PEER_OK;
 }
 

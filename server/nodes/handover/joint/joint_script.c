@@ -358,7 +358,7 @@ enum blocker {
     BLOCKER_LINK,   /* a link is being replaced, or the joint node is not known yet */
     BLOCKER_FLUSH,  /* a home takes its keys back for a flush */
     BLOCKER_RETURN, /* the keys of its hash tag are on their way home */
-    BLOCKER_ANSWER  /* an answer with keys is unfinished or withheld, and no worker would send it */
+    BLOCKER_ANSWER  /* an answer with keys has not left yet, and no worker would send it */
 };
 
 /* A move that takes longer than usual may be stuck, so it blocks scripts only in its beginning. */
