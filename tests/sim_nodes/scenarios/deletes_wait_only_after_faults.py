@@ -4,8 +4,6 @@ from machine import now, sleep
 SETUP = {"spares": 1, "latency": 0.001}
 KEYS = ["key:%d" % n for n in range(1000)]
 EXTRA_WAIT = 0.12
-# If the other node ends its extra wait later, it hands back its half of a round. These requests are repeated one by one.
-REPEATED_ROUND = 128 * 2 * SETUP["latency"]
 
 
 def longest_delete(s, change):
@@ -43,6 +41,6 @@ def play(s):
     taken = s.meanwhile(lambda: s.ask(2, "SET", lock, "me", "NX"))
     fill = s.meanwhile(lambda: s.ask(1, "SET", lost, "old") and now())
     s.pipeline(1, (["DEL", key] for key in KEYS))
-    assert (wait := now() - fill()) < 3 * EXTRA_WAIT + REPEATED_ROUND, wait
+    assert (wait := now() - fill()) < 3 * EXTRA_WAIT, wait
     assert (getdel(), taken(), s.ask(1, "GET", lock)) == (None, "OK", "me")
     s.start(3)
