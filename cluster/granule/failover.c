@@ -260,6 +260,12 @@ void failover_won(struct cluster *c, unsigned g)
                   failover->claim.has_replica ? PROMOTION_SERVED : PROMOTION_NONE);
 }
 
+bool failover_claims_rest(const struct cluster *c, unsigned g)
+{
+    return lease_is_takeover(&c->granules[g].lease) && c->granules[g].failover.claim.has_replica &&
+           process_equals(&c->granules[g].failover.claim.dead, &c->leases->succeeded);
+}
+
 bool failover_is_promoting(const struct cluster *c, unsigned g)
 {
     return standbys_exist(c) && (c->granules[g].failover.promotion == PROMOTION_SERVED ||
@@ -492,7 +498,7 @@ bool failover_round(struct cluster *c)
     const struct node_id **to = c->leases->offers_to;
     struct grant_item *items = c->leases->offers;
     struct node_process self = cluster_self(c);
-    bool is_urgent = false;
+    bool is_urgent = false, has_claims = false;
 
     if (!standbys_exist(c))
         return false;
@@ -509,6 +515,7 @@ bool failover_round(struct cluster *c)
         if (process_equals(&failover->stale_donor, &holders_at(c->table, g)->holder))
             failover->stale_donor = no_process;
         c->leases->awaited += note_absence(c, g);
+        has_claims |= failover_claims_rest(c, g);
         follow_promotion(c, g);
         to[g] = offer_for(c, g, &items[g]);
         is_urgent |= to[g] != NULL || c->granules[g].pull == PULL_AWAITS_OFFER;
@@ -519,6 +526,8 @@ bool failover_round(struct cluster *c)
             to[g] = NULL;
         }
     }
+    if (!has_claims && !is_dead(c, &c->leases->succeeded)) /* its next failure begins another takeover */
+        c->leases->succeeded = no_process;
     for (unsigned g = 0; is_urgent && g < granules_of(c); g++)
         if (to[g] != NULL)
             send_offers(c, to, items, g);

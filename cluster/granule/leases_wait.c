@@ -26,8 +26,7 @@ static bool outage_is_recent(const struct cluster *c)
     return until_us != 0 && cluster_now(c) - until_us < CACHE_WAIT * c->options.lease_us;
 }
 
-/* Returns from when on a message shows that its sender is back. A node that was frozen first reads old ones.
- */
+/* Only later messages show that their sender is back, because a node that was frozen reads old ones. */
 static int64_t roll_call_us(const struct cluster *c)
 {
     return c->leases->outage.until_us + c->options.lease_us / 8;
@@ -94,9 +93,7 @@ static bool completes_takeover(struct cluster *c, unsigned g, int64_t now)
 {
     const struct leases *l = c->leases;
 
-    return lease_is_takeover(&c->granules[g].lease) && c->granules[g].failover.claim.has_replica &&
-           process_equals(&c->granules[g].failover.claim.dead, &l->succeeded) &&
-           !serving_lease_is_hopeless(&l->terms, &c->granules[g].lease) &&
+    return failover_claims_rest(c, g) && !serving_lease_is_hopeless(&l->terms, &c->granules[g].lease) &&
            granule_waits(&c->granules[g], WAIT_VOTERS,
                          l->succeeded_us + TAKEOVER_LEASES * c->options.lease_us, now);
 }

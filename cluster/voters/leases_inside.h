@@ -44,8 +44,7 @@ struct vote_sync {
     bool was_valid;      /* the file was read or synced, and not removed since */
     bool votes_count;    /* see rule (5) */
     bool has_failed;     /* the last write */
-    /* Since when grants wait, and since when tasks run, without any task that has succeeded. 0: they do not.
-     */
+    /* Since when grants wait, and since when tasks run, without a successful task. 0: they do not. */
     int64_t blocked_us, busy_us;
     int64_t retry_us, again_us;      /* see RETRY_US and AGAIN_US */
     struct deferred_grant *deferred; /* for each granule */
@@ -281,6 +280,8 @@ bool failover_decide(struct cluster *, unsigned granule);
 void failover_review(struct cluster *, unsigned granule, enum serving_lease_advice);
 /* The voters have accepted it. */
 void failover_won(struct cluster *, unsigned granule);
+/* Returns true if this node claims the granule with a replica of which it already serves a part. */
+bool failover_claims_rest(const struct cluster *, unsigned granule);
 /* Like serving_lease_receive(), for the answer of a living donor. */
 bool failover_receive(struct cluster *, unsigned granule, const struct data_epoch *);
 /* Sends the offers. Returns true if the next round should follow soon. */
