@@ -10,8 +10,8 @@
  * (4) After a failed write, a voter removes the file, and goes on without it when the removal is durable.
  * But if the cluster protects keys, a voter never gives up a file that has been valid.
  * (5) Votes in a file count only when no substitute can vote any more (leases_seeds.c). So the file is made
- * only after all voters have answered under a record with node ids. An older file says record 0 until then.
- */
+ * only after all voters have answered under a record with node ids, except those that a later record
+ * replaces. An older file says record 0 until then. */
 #include "server/base/check.h"
 
 #include "cluster/voters/leases_inside.h"
@@ -162,7 +162,8 @@ bool sync_is_needed(const struct cluster *c)
 static bool all_have_left_record_0(const struct leases *l)
 {
     for (unsigned s = 0; s < l->record.count; s++)
-        if (l->heard[s].last_us <= l->terms.adopted_us)
+        if ((l->record.number == 1 || (l->record.voter[s].sets & VOTER_NOW)) &&
+            l->heard[s].last_us <= l->terms.adopted_us)
             return false;
     return l->voted_record > 0;
 }
