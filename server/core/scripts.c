@@ -19,11 +19,16 @@ struct known {
 /* memory that a script needs beside its text, with its part of the hash table */
 enum { EACH_BYTES = sizeof(struct known) + sizeof(struct script) + 32 };
 
+/* A worker looks a script up only when it compiles it. So `age` changes several times while new scripts fill
+ * the cache, and `used` then shows which ones are still called. */
+enum { AGES_PER_FILL = 4, IDLE_AGES = 2 };
+
 struct scripts {
     pthread_mutex_t lock;
     struct known *table; /* by SHA-1 */
     size_t number, bytes;
     size_t passing; /* how many of them were only sent with EVAL */
+    size_t added;   /* bytes of such scripts since next_age() */
     _Atomic uint64_t age;
     _Atomic int64_t lua_bytes;
     _Atomic(const struct session *) busy;
@@ -65,29 +70,36 @@ static void forget(struct scripts *s, struct known *k)
     free(k);
 }
 
-/* Removes scripts that were only sent with EVAL: either all of them, or those that no worker has compiled
- * since `age` last changed. */
-static void forget_some(struct scripts *s, bool all)
+static void next_age(struct scripts *s)
+{
+    s->added = 0;
+    atomic_fetch_add_explicit(&s->age, 1, memory_order_release);
+}
+
+/* Removes the scripts that were only sent with EVAL, and that no worker has compiled in the last `ages`. */
+static void forget_idle(struct scripts *s, unsigned ages)
 {
     uint64_t age = atomic_load_explicit(&s->age, memory_order_relaxed);
     struct known *k, *next;
 
     for (k = s->table; k != NULL; k = next) {
         next = k->hh.next;
-        if (!k->loaded && (all || k->used != age))
+        if (!k->loaded && age - k->used >= ages)
             forget(s, k);
     }
-    atomic_store_explicit(&s->age, age + 1, memory_order_release);
 }
 
-static bool make_room(struct server *server, size_t len)
+static bool make_room(struct server *server, size_t len, bool loaded)
 {
     struct scripts *s = server->scripts;
-    size_t limit = option_live(&server->options, script_cache_limit);
+    size_t limit = option_live(&server->options, script_cache_limit), before = s->number;
 
     /* Programs that write ids into their scripts send very many short ones. So their structs count, too. */
-    for (int all = 0; all <= 1 && s->bytes + len + s->passing * EACH_BYTES > limit; all++)
-        forget_some(s, all);
+    for (int ages = IDLE_AGES; ages >= 0 && s->bytes + len + s->passing * EACH_BYTES > limit; ages--)
+        forget_idle(s, (unsigned)ages);
+    if (s->number < before || s->added >= limit / AGES_PER_FILL)
+        next_age(s);
+    s->added += loaded ? 0 : len + EACH_BYTES;
     return s->bytes + len <= limit;
 }
 
@@ -115,12 +127,12 @@ static struct known *known_new(struct slice text, const char *sha)
     return k;
 }
 
-static struct known *add(struct server *server, struct slice text, const char *sha)
+static struct known *add(struct server *server, struct slice text, const char *sha, bool loaded)
 {
     struct scripts *s = server->scripts;
     struct known *k;
 
-    if (!make_room(server, text.len) || (k = known_new(text, sha)) == NULL)
+    if (!make_room(server, text.len, loaded) || (k = known_new(text, sha)) == NULL)
         return NULL;
     HASH_ADD_KEYPTR(hh, s->table, k->script->sha, SHA1_HEX, k);
     if (k->hh.tbl == NULL) {
@@ -182,7 +194,7 @@ struct script *scripts_add(struct server *server, struct slice text, bool loaded
     LOCKED(&s->lock);
     HASH_FIND(hh, s->table, sha, SHA1_HEX, k);
     if (k == NULL)
-        k = add(server, text, sha);
+        k = add(server, text, sha, loaded);
     if (k != NULL) {
         s->passing -= loaded && !k->loaded;
         k->loaded |= loaded;

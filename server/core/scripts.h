@@ -5,7 +5,7 @@
  * SCRIPT FLUSH.
  * (2) All texts together use at most script-cache-limit bytes, with what the node stores for each script. If
  * there is no room for a new one, scripts that were only sent with EVAL are removed: first those that were
- * not compiled since this last happened, then all of them. Their clients get NOSCRIPT, and send the text
+ * not called recently, then all of them. Their clients get NOSCRIPT, and send the text
  * again. Scripts from SCRIPT LOAD are never removed. If there is still no room, the new script is refused.
  * (3) Each worker compiles the scripts for itself (server/script/). It compiles them again after `age` has
  * changed. */
@@ -43,7 +43,7 @@ struct script *scripts_add(struct server *server, struct slice text, bool loaded
 size_t scripts_loaded(struct server *server, struct script ***all);
 void script_unpin(struct script **script);
 void scripts_flush(struct server *server);
-/* Returns a number that changes when scripts were removed. */
+/* Returns a number that changes when scripts were removed, or many were added. */
 uint64_t scripts_age(const struct server *server);
 void scripts_change_age(struct server *server);
 

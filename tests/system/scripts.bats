@@ -156,6 +156,16 @@ begin_script()
     is 1 cli EVAL "return 1" 0
 }
 
+@test "script-cache-limit: a script that is in use stays while new ones fill the cache several times" {
+    start_node --threads 1 --script-cache-limit 64kb
+    local sha
+
+    is hot cli EVAL "return 'hot'" 0
+    sha=$(printf "return 'hot'" | sha1sum | cut -d ' ' -f 1)
+    seq 2000 | sed "s/.*/EVAL 'return &' 0/; 0~20a EVALSHA $sha 0" | cli --pipe | grep -x "errors: 0, replies: 2100"
+    [ "$(info number_of_cached_scripts)" -lt 500 ]
+}
+
 # Each worker compiles each script, which takes much more memory than its text.
 @test "scripts that contain ids, so that each of them is new, take little memory" {
     start_node --threads 1 --script-cache-limit 1mb
