@@ -1,6 +1,7 @@
 #include "server/nodes/inbound/round_order.h"
 
 #include "server/nodes/remote/ask/key_places.h"
+#include "server/nodes/remote/ask/late_delete.h"
 
 enum { WORDS_MAX = 128 /* a longer request in a transaction counts as one that uses all keys */ };
 
@@ -75,7 +76,8 @@ static bool would_overtake(const struct round_order *order, struct exec *x, cons
 
 bool round_order_admits(const struct round_order *order, struct exec *x, const struct entry *e)
 {
-    return order->bytes <= ROUND_REPLY_BYTES && !(order->has_gap && would_overtake(order, x, e));
+    return order->bytes <= ROUND_REPLY_BYTES &&
+           !(order->has_gap && (late_delete_is_handed_back(x, e) || would_overtake(order, x, e)));
 }
 
 void round_order_leave_out(struct round_order *order, struct exec *x, const struct entry *e)

@@ -5,7 +5,8 @@
  * that has to wait may still be refused in the end. So in both cases, these later requests of the round are
  * *left out* (PEER_ALONE):
  *
- * - those that share a key with it, and
+ * - those that share a key with it,
+ * - deletes that have to wait after a failover (late_delete.h), because refused ones return one by one, and
  * - pushes, if it is a write other than a push. This includes TTLs, because only the client's node knows to
  *   which keys the client has pushed.
  *

@@ -87,6 +87,14 @@ static bool look_for_node(struct exec *x, const struct entry *e)
     return !wait_budget_is_charged(x) && is_late(x, e, false);
 }
 
+bool late_delete_is_handed_back(struct exec *x, const struct entry *e)
+{
+    const struct command *c = e->command;
+
+    return x->worker->routes.routes != NULL && c != NULL && command_arity_ok(c->arity, e->request.argc) &&
+           request_deletes(c, &e->request) && is_late(x, e, false);
+}
+
 bool late_delete_look(struct exec *x, const struct entry *e, const struct forward *f)
 {
     if (x->worker->routes.routes == NULL ||

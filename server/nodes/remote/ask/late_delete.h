@@ -24,6 +24,9 @@ enum { LATE_DELETE_MS = 120 /* longer than the pause between two attempts of a w
  * its place in the queue, or NULL. Returns true if it has to wait until late_delete_turn(). */
 bool late_delete_look(struct exec *x, const struct entry *e, const struct forward *f);
 
+/* For a request of another node: returns true if it is a single delete that the holder delays by rule 1. */
+bool late_delete_is_handed_back(struct exec *x, const struct entry *e);
+
 /* Notes when the request has arrived. Call it if it leaves the queue before it gets its first plan. */
 void late_delete_begin(struct exec *x, const struct entry *e, const struct forward *f);
 
