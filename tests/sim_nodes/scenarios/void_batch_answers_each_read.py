@@ -1,4 +1,5 @@
 """A node loses its serving leases during a batch. Each read gets one reply, and none gets a value."""
+from machine import sleep
 from steps import BUSY
 
 FIRST_FOUND = "return redis.call('GET', KEYS[1]) or redis.call('GET', ARGV[1])"
@@ -9,7 +10,9 @@ def play(s):
     s.pipeline(1, [["SET", key, "value"], ["XADD", stream, "*", "field", "value"]])
     failing = [["EVAL_RO", FIRST_FOUND, 1, key, remote], ["XREAD", "BLOCK", 0, "STREAMS", stream, 0], ["EVAL", BUSY, 1, key, 3]]
     with s.cut(s.nodes.places, s.nodes.places):
-        client.send(["GET", key], ["XREAD", "STREAMS", stream, 0], *failing)
+        with s.frozen(1):  # so the requests are one batch, even if the network splits them
+            client.send(["GET", key], ["XREAD", "STREAMS", stream, 0], *failing)
+            sleep(0.01)
         assert [client.receive(), client.receive()] == [None, None]
         for request in failing:
             assert str(client.reply()).startswith("-CLUSTERDOWN"), request
