@@ -761,7 +761,7 @@ struct fetching_value fetching_stored(struct fetching *f, const struct fetching_
     v.sample.reread = r->asked_again;
     v.sign = sign_of(f, r, by, &v);
     if (v.sign == SIGN_SECOND_VALUE && (r->lock_passed || r->written_off) && value.data != NULL)
-        v.state = v.state == LOAD_FRESH ? LOAD_AMBIGUOUS : LOAD_STALE; /* there was no lock after all */
+        v.state = load_cases[v.state].if_no_lock;
     measure(r, by,
             was_sent_twice(r, own) &&
                 (r->asked_again || (r->stale.old == 0 && pools_marks(f->pools, by->client) == 0)),

@@ -35,16 +35,17 @@ static const struct {
     bool ends_fetch, is_old;
     enum load_state if_forgotten; /* if a change has overtaken a forgotten load that may bring this value */
     enum load_action actions[CACHED_KINDS];
+    enum load_state if_no_lock; /* if it ends a fetch, and shows that the clients use no lock after all */
 } load_cases[LOAD_STATES] = {
-    [LOAD_NONE] = {false, false, LOAD_UNCOUNTED, {VALUE_STORE, VALUE_STORE, VALUE_STORE}},
-    [LOAD_UNCOUNTED] = {false, false, LOAD_UNCOUNTED, {VALUE_DELETE, VALUE_DELETE, VALUE_STORE}},
-    [LOAD_SURPLUS] = {false, false, LOAD_SURPLUS, {VALUE_DELETE, VALUE_DELETE, VALUE_STORE}},
-    [LOAD_HIDES_WRITE] = {false, false, LOAD_HIDES_WRITE, {VALUE_DELETE, VALUE_DELETE, VALUE_DELETE}},
-    [LOAD_FRESH] = {true, false, LOAD_AMBIGUOUS, {VALUE_STORE, VALUE_STORE, VALUE_STORE}},
-    [LOAD_AMBIGUOUS] = {true, false, LOAD_AMBIGUOUS, {VALUE_DELETE, VALUE_DELETE, VALUE_STORE}},
-    [LOAD_TOLERATED] = {true, true, LOAD_STALE, {VALUE_STORE, VALUE_STORE, VALUE_STORE}},
-    [LOAD_STALE] = {true, true, LOAD_STALE, {VALUE_DELETE, VALUE_DELETE, VALUE_STORE}},
-    [LOAD_SUPERSEDED] = {true, true, LOAD_SUPERSEDED, {VALUE_DELETE, VALUE_IGNORE, VALUE_STORE}},
+    [LOAD_NONE] = {false, false, LOAD_UNCOUNTED, {VALUE_STORE, VALUE_STORE, VALUE_STORE}, 0},
+    [LOAD_UNCOUNTED] = {false, false, LOAD_UNCOUNTED, {VALUE_DELETE, VALUE_DELETE, VALUE_STORE}, 0},
+    [LOAD_SURPLUS] = {false, false, LOAD_SURPLUS, {VALUE_DELETE, VALUE_DELETE, VALUE_STORE}, 0},
+    [LOAD_HIDES_WRITE] = {false, false, LOAD_HIDES_WRITE, {VALUE_DELETE, VALUE_DELETE, VALUE_DELETE}, 0},
+    [LOAD_FRESH] = {true, false, LOAD_AMBIGUOUS, {VALUE_STORE, VALUE_STORE, VALUE_STORE}, LOAD_AMBIGUOUS},
+    [LOAD_AMBIGUOUS] = {true, false, LOAD_AMBIGUOUS, {VALUE_DELETE, VALUE_DELETE, VALUE_STORE}, LOAD_STALE},
+    [LOAD_TOLERATED] = {true, true, LOAD_STALE, {VALUE_STORE, VALUE_STORE, VALUE_STORE}, LOAD_STALE},
+    [LOAD_STALE] = {true, true, LOAD_STALE, {VALUE_DELETE, VALUE_DELETE, VALUE_STORE}, LOAD_STALE},
+    [LOAD_SUPERSEDED] = {true, true, LOAD_SUPERSEDED, {VALUE_DELETE, VALUE_IGNORE, VALUE_STORE}, LOAD_STALE},
 };
 
 static inline bool load_is_refused(enum load_state state)
