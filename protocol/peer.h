@@ -121,7 +121,8 @@ enum peer_dialect { PEER_RESP2, PEER_RESP3, PEER_TEXT, PEER_BINARY };
 enum peer_flags {
     PEER_HOPS = 3,     /* mask: how often the request was forwarded */
     PEER_NO_TOUCH = 4, /* the request does not count as a use of the key for the eviction policy */
-    /* in a MOVE: a running script waits for this JOIN, or a flush for this BACK */
+    /* in a MOVE: a running script waits for this JOIN, or a flush for this BACK. With PEER_LOCAL, and
+     * without PEER_PART: a running script or transaction waits for this request */
     PEER_AWAITED = 4,
     /* concerns the items of this node, whichever node serves the keys: DBSIZE, FLUSHALL, PUBLISH */
     PEER_LOCAL = 8,

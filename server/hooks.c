@@ -295,6 +295,7 @@ const struct hooks hooks = {
     .before_drop = standby_drops,
     .after_drop = standby_dropped,
     .is_replicated = standby_replicates,
+    .standby_is_silent = standby_is_silent,
     .bring_copy = standby_bring,
     .retain_copy = standby_retain,
     .mark_source_stale = standby_mark_source_stale,

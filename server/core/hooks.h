@@ -208,6 +208,8 @@ struct hooks {
     /* ---- handover/, control/: copies for the case that a node dies; standby/standby.h ---- */
     /* Returns true if the option standby names this key, which is not kept. */
     bool (*is_replicated)(const struct server *server, struct slice name);
+    /* Pings the standby. Returns true if it has been silent for longer than a script waits for a node. */
+    bool (*standby_is_silent)(struct worker *worker);
     /* For a key of this node: if its item is in a replica, moves it to the clients' database. */
     void (*bring_copy)(struct worker *worker, const struct key *key);
     /* For a key that another node pulls from a replica here: turns its item into a retained item. */

@@ -5,6 +5,8 @@
 #include <utlist.h>
 
 #include "server/aof/aof.h"
+#include "server/core/hooks.h"
+#include "server/nodes/control/control.h"
 #include "server/nodes/locations/peer_counts.h"
 #include "server/net/group_io.h"
 #include "server/net/sending.h"
@@ -47,7 +49,7 @@ static struct withheld *place_for_standbys(struct conn *c, uint64_t until, uint3
     struct withheld *h = last_of(c);
 
     counter_add(&w->counters, standby_waits, 1);
-    if (h == NULL || h->term != w->routes.term || h->fence_count != fence_count ||
+    if (h == NULL || h->term != w->routes.term || h->fence_count != fence_count || h->awaiting_link != NULL ||
         (until > h->until && h->until <= journal_taken(w->server->journal)))
         h = add(c, h, until);
     if (h != NULL) {
@@ -117,6 +119,40 @@ bool withheld_keep_answer(struct conn *link, size_t mark, size_t pins, uint64_t 
     return keep(link, place_for_standbys(link, until, fence_count), mark, pins);
 }
 
+static void ping_later(struct withheld *h)
+{
+    struct worker *w = h->awaiting_link->worker;
+
+    (void)timers_set(&w->timers, &h->ping_timer, after(w->steady, (span){CONTROL_PING_MS}));
+}
+
+static void ping_standby(struct timer *timer)
+{
+    struct withheld *h = (struct withheld *)((uintptr_t)timer - offsetof(struct withheld, ping_timer));
+    struct conn *link = h->awaiting_link;
+
+    if (h->instead.failed || !hooks.standby_is_silent(link->worker)) {
+        ping_later(h);
+        return;
+    }
+    out_free(&h->out);
+    out_move(&link->pending, &h->instead);
+    (void)conn_flush(link);
+}
+
+bool withheld_keep_awaited(struct conn *link, size_t mark, size_t pins, uint64_t until)
+{
+    struct withheld *h = add(link, last_of(link), until);
+
+    counter_add(&link->worker->counters, standby_waits, 1);
+    if (h != NULL) {
+        h->awaiting_link = link;
+        h->ping_timer.fire = ping_standby;
+        ping_later(h);
+    }
+    return keep(link, h, mark, pins);
+}
+
 size_t withheld_bytes(const struct conn *c)
 {
     size_t bytes = 0;
@@ -144,6 +180,7 @@ static void drop_first(struct conn *c)
     struct withheld *h = c->withheld;
 
     c->withheld = h->next;
+    timers_cancel(&c->worker->timers, &h->ping_timer);
     if (h->fence_count != 0)
         c->worker->server->withheld_moves--;
     out_free(&h->out);

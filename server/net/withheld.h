@@ -26,6 +26,9 @@ struct withheld {
     /* For answers with items: 1 + server->fence_count, because a fence cancels them. 0 for all others. */
     uint32_t fence_count;
     bool has_overflowed; /* in the first one: a message was dropped, so the connection must end */
+    /* Only for a single answer that a script waits for; see withheld_keep_awaited(). */
+    struct conn *awaiting_link;
+    struct timer ping_timer;
     struct out out;
     struct out instead; /* for another node: the answers to send if these become invalid */
 };
@@ -70,6 +73,9 @@ bool withheld_keep(struct conn *conn, size_t mark, size_t pins);
 /* The same for an answer to another node, which waits for this group. It does not wait for the answers before
  * it. `fence_count` is the field of struct withheld. */
 bool withheld_keep_answer(struct conn *link, size_t mark, size_t pins, uint64_t until, uint32_t fence_count);
+/* The same if a script or transaction waits for the answer, and so blocks its whole node. If the standby
+ * answers no pings, the answer is cancelled long before the fence. */
+bool withheld_keep_awaited(struct conn *link, size_t mark, size_t pins, uint64_t until);
 /* Returns the buffer for messages that must come after these replies, or NULL if the client has so many
  * unread bytes that it will be closed. Some replies must be withheld. */
 struct out *withheld_end(struct conn *conn);

@@ -43,6 +43,12 @@ static bool is_committed(const struct worker *w, uint64_t group)
            serving_term(&w->server->serving) == w->routes.term;
 }
 
+static bool blocks_asking_node(const struct peer_header *asked)
+{
+    return asked->kind == PEER_REQUEST && (asked->flags & PEER_LOCAL) && (asked->flags & PEER_AWAITED) &&
+           !(asked->marks & PEER_PART);
+}
+
 /* `fence_count` is the field of struct withheld. */
 static bool hold(struct worker *w, const struct inbound *inbound, const struct peer_header *asked,
                  size_t mark, size_t pins, uint32_t fence_count)
@@ -52,7 +58,8 @@ static bool hold(struct worker *w, const struct inbound *inbound, const struct p
     if ((until == 0 || is_committed(w, until)) &&
         (fence_count == 0 || fence_count == atomic_load(&w->server->fence_count) + 1))
         return true;
-    if (!withheld_keep_answer(inbound->link, mark, pins, until, fence_count))
+    if (!(blocks_asking_node(asked) ? withheld_keep_awaited(inbound->link, mark, pins, until)
+                                    : withheld_keep_answer(inbound->link, mark, pins, until, fence_count)))
         return false;
     inbound_put_status(withheld_instead(inbound->link), w, asked, PEER_LOST);
     return true;

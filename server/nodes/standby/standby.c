@@ -4,8 +4,10 @@
 #include <string.h>
 
 #include "server/base/lock.h"
+#include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/handover/handover.h"
+#include "server/nodes/remote/ask/outage.h"
 #include "server/nodes/standby/replica.h"
 #include "server/nodes/standby/standby_inside.h"
 
@@ -68,6 +70,28 @@ void standby_on_committed(struct server *server)
     if (fence != 0 && fence <= journal_committed(server->journal))
         (void)atomic_compare_exchange_strong(&server->fence, &fence, 0);
     server_wake_holders(server, server->workers[0]);
+}
+
+/* Returns false if no reply waits for the node of this feed. */
+static bool find_in_sync(struct standby *s, unsigned feed, struct node_id *node)
+{
+    const struct feed *f = &s->feeds[feed];
+    LOCKED(&s->lock);
+
+    *node = f->standby_node.id;
+    return f->state != FEED_UNUSED && f->state != FEED_SYNCING;
+}
+
+bool standby_is_silent(struct worker *w)
+{
+    struct node_id node;
+
+    for (unsigned i = 0; i < FEEDS; i++) {
+        if (find_in_sync(w->server->standby, i, &node) &&
+            control_ping(w->server->control, &node).unanswered_ms >= outage_max_silence_in_script(&w->exec))
+            return true;
+    }
+    return false;
 }
 
 static bool connects(const struct standby *s)

@@ -55,6 +55,7 @@ bool standby_has_flushed(struct server *server, unsigned db, unsigned granule, e
 bool standby_drops(struct server *server, const struct group_drop *drop);
 void standby_dropped(struct server *server, const struct group_drop *drop);
 bool standby_replicates(const struct server *server, struct slice name);
+bool standby_is_silent(struct worker *worker);
 void standby_bring(struct worker *worker, const struct key *key);
 void standby_retain(struct worker *worker, const struct key *key);
 void standby_mark_source_stale(struct server *server, unsigned granule);

@@ -184,9 +184,14 @@ void outage_limit_call(const struct exec *x, const struct ask *a, uint16_t node,
     }
 }
 
+uint32_t outage_max_silence_in_script(const struct exec *x)
+{
+    return (uint32_t)(silence_max_ms(x) / 2);
+}
+
 /* Many such scripts may follow each other, so only the first one waits for long. */
 uint32_t outage_silence_in_script(const struct exec *x, uint16_t node)
 {
     return link_is_bad(links_find(x->worker->links, node)) ? 2 * CONTROL_PING_MS
-                                                           : (uint32_t)(silence_max_ms(x) / 2);
+                                                           : outage_max_silence_in_script(x);
 }

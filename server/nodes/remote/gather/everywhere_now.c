@@ -122,7 +122,7 @@ static bool ask(struct exec *x, uint16_t member, enum everywhere_kind kind, cons
     struct call_options o = {.kind = PEER_REQUEST,
                              .dialect = PEER_RESP2,
                              .db = (uint8_t)x->session->db,
-                             .flags = PEER_LOCAL,
+                             .flags = PEER_LOCAL | PEER_AWAITED,
                              .max_wait_ms = MAX_WAIT_MS,
                              .silence_ms = outage_silence_in_script(x, member),
                              .done = on_answer,
