@@ -204,8 +204,7 @@ enum vote_task { VOTES_IDLE, VOTES_WRITE, VOTES_REMOVE };
  * one is durable, or has failed. `protects_keys` is false in a plain cache. */
 enum vote_task cluster_vote_task(struct cluster *, bool protects_keys, uint8_t *bytes);
 void cluster_vote_task_done(struct cluster *, bool ok);
-/* Returns CLUSTER_DISK_IS_FULL after a failed write, and CLUSTER_DISK_FAILS if the voter should be replaced.
- */
+/* Returns CLUSTER_DISK_IS_FULL after a failed write, and CLUSTER_DISK_FAILS to get the voter replaced. */
 enum cluster_disk cluster_vote_disk(const struct cluster *);
 
 /* An operator says that a majority of the voters has stopped for good. This node and others become voters,
@@ -243,8 +242,7 @@ bool cluster_is_recovering(const struct cluster *);
 void cluster_brought(struct cluster *, uint16_t granule);
 
 /* Fences the standbys: raises the data epochs of all granules of this node, so that no existing replica can
- * be promoted. cluster_has_raised_epochs() returns true when a majority of the voters knows the new epochs.
- */
+ * be promoted. cluster_has_raised_epochs() returns true when a quorum knows the new epochs. */
 void cluster_raise_epochs(struct cluster *);
 bool cluster_has_raised_epochs(const struct cluster *);
 /* Like cluster_raise_epochs(), but lets the serving leases end, and transfers the granules to this node
@@ -313,8 +311,7 @@ void cluster_voters(const struct cluster *, struct cluster_voters *);
 bool cluster_hears_voters(const struct cluster *);
 /* Returns true if a majority has answered questions that this node sent at this time or later. */
 bool cluster_heard_voters_since(const struct cluster *, int64_t at_us);
-/* Like cluster_hears_voters(), but also true if this node needs no leases, or the voters have just changed.
- */
+/* Like cluster_hears_voters(), but also true if this node needs no leases, or the voters just changed. */
 bool cluster_has_quorum(const struct cluster *);
 /* Returns true if this node is the holder of some granule, but reaches no majority of the voters. It may have
  * lost them before its first lease. */
@@ -342,8 +339,7 @@ bool cluster_may_have_taken_majority(const struct cluster *);
  * it, or because other nodes need its vote to move theirs. */
 bool cluster_is_moving(struct cluster *);
 
-/* What a node keeps in a file if the whole cluster stops (granule/leases_save.c). It can be used only once.
- */
+/* What a node keeps in a file if the whole cluster stops (granule/leases_save.c). Use it only once. */
 struct cluster_kept {
     struct node_id id;
     uint64_t list;            /* a hash of the record of voters */

@@ -97,11 +97,11 @@ static inline bool granule_may_name_dead(const struct cluster *c, unsigned g)
     return c->dirty || !(c->all_live[g / 64] >> g % 64 & 1);
 }
 
-static inline unsigned next_active(const struct cluster *c, unsigned g, bool or_doubtful)
+static inline unsigned next_active(const struct cluster *c, unsigned g, bool with_dead)
 {
     for (; g < granules_of(c); g = (g / 64 + 1) * 64) {
-        uint64_t doubtful = c->dirty ? UINT64_MAX : ~c->all_live[g / 64];
-        uint64_t bits = (c->active[g / 64] | (or_doubtful ? doubtful : 0)) >> g % 64;
+        uint64_t may_name_dead = c->dirty ? UINT64_MAX : ~c->all_live[g / 64];
+        uint64_t bits = (c->active[g / 64] | (with_dead ? may_name_dead : 0)) >> g % 64;
 
         if (bits != 0)
             return g + (unsigned)__builtin_ctzll(bits);

@@ -23,8 +23,7 @@ enum { HOLD_LEASES = 15 };
 /* ---- the stop --------------------------------------------------------------- */
 
 /* Returns true if all items of the granule that the store has are valid. If they are not, the threads drop
- * them as soon as a view says that this node serves the granule. `items_id` is the number in the last view.
- */
+ * them as soon as a view says that this node serves the granule. `items_id` comes from the last view. */
 static bool has_valid_items(const struct cluster *c, unsigned g)
 {
     const struct serving_lease *lease = &c->granules[g].lease;
@@ -43,8 +42,7 @@ void leases_leave(struct cluster *c)
         return;
     l->took_majority = leading_is_needed(c);
     l->may_have_taken_majority = leading_may_be_needed(c);
-    /* Without a majority, this node leaves at once. So it may not have heard yet that the others stop, too.
-     */
+    /* Without a majority, this node leaves at once. So it may not know yet that the others stop, too. */
     l->will_save = c->hooks.saves != NULL && c->hooks.saves(c->hooks.owner) &&
                    (!adverts_others_stay(c) || !cluster_has_quorum(c));
     for (unsigned g = 0; l->will_save && g < granules_of(c); g++)

@@ -121,8 +121,7 @@ static bool may_raise_epochs(const struct cluster *c)
 }
 
 /* The voters grant a transferred granule without waiting. So all that this node has promised under its
- * leases, for example to nodes with near copies, must have expired before a standby learns of the transfer.
- */
+ * leases, such as near copies, must have expired before a standby learns of the transfer. */
 static bool end_leases(struct cluster *c)
 {
     struct leases *l = c->leases;

@@ -73,8 +73,7 @@ uint32_t serving_lease_vouched(const struct serving_lease_terms *terms, const st
     return voters_who(terms, lease, VOUCHES, now);
 }
 
-/* The next record has only the new voters. So they must vouch, too, or the next holder would lose the items.
- */
+/* The next record has only the new voters. So they must vouch, too, or the next holder loses the items. */
 bool serving_lease_is_vouched(const struct serving_lease_terms *terms, const struct serving_lease *lease,
                               int64_t now)
 {

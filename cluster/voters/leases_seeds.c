@@ -41,8 +41,7 @@ bool seeds_are_common(const struct cluster *c)
 
 /* ---- rule 1 ---- */
 
-/* Unlike adverts_say(), it also trusts an old advert, because a node that is no voter seldom gets new ones.
- */
+/* Unlike adverts_say(), it also trusts an old advert, because only voters often get new ones. */
 static bool wants_record(const struct cluster *c, const struct record *r)
 {
     const struct voter_advert *advert = adverts_of(c, r);
@@ -88,15 +87,15 @@ bool seeds_note_voters(struct cluster *c)
     bool has_changed = false;
 
     for (unsigned s = 0; c->leases->record.number > 0 && s < c->options.voter_count; s++) {
-        struct node_id *noted = &c->leases->memory.seeds.voter[s], id = *noted;
+        struct node_id *known = &c->leases->memory.seeds.voter[s], id = *known;
         const struct record *there = leases_living_at(c, &c->options.voters[s]),
-                            *voter = find_living(c, noted);
+                            *voter = find_living(c, known);
         bool has_moved = voter != NULL && voter != there && c->options.voters[s].port != 0;
 
-        if (!is_voter(c, noted) || has_moved)
+        if (!is_voter(c, known) || has_moved)
             id = there != NULL && is_voter(c, &there->id) ? there->id : unknown;
-        has_changed |= !node_id_equals(noted, &id);
-        *noted = id;
+        has_changed |= !node_id_equals(known, &id);
+        *known = id;
     }
     return has_changed;
 }
@@ -120,12 +119,12 @@ static uint32_t displaced_voters(const struct cluster *c, bool needs_substitute)
     uint32_t voters = 0;
 
     for (unsigned s = 0; s < c->options.voter_count; s++) {
-        const struct node_id *noted = &l->memory.seeds.voter[s];
+        const struct node_id *known = &l->memory.seeds.voter[s];
         const struct record *there = leases_living_at(c, &c->options.voters[s]);
 
-        if (there != NULL && is_voter(c, noted) && find_living(c, noted) == NULL &&
+        if (there != NULL && is_voter(c, known) && find_living(c, known) == NULL &&
             (!needs_substitute || adverts_say(c, there, NODE_MAY_SUBSTITUTE)))
-            voters |= 1U << voters_find(&l->record, noted);
+            voters |= 1U << voters_find(&l->record, known);
     }
     return voters;
 }
@@ -164,13 +163,13 @@ void seeds_recover(struct cluster *c)
     if (!are_majority(c, displaced_voters(c, true)))
         return;
     for (unsigned s = 0; s < c->options.voter_count; s++) {
-        const struct node_id *noted = &c->leases->memory.seeds.voter[s];
+        const struct node_id *known = &c->leases->memory.seeds.voter[s];
         const struct record *there = leases_living_at(c, &c->options.voters[s]);
 
         if (there != NULL)
             add_voter(&next, &there->id, &there->address);
-        else if (is_voter(c, noted))
-            add_voter(&next, noted, &present->voter[voters_find(present, noted)].at);
+        else if (is_voter(c, known))
+            add_voter(&next, known, &present->voter[voters_find(present, known)].at);
         else
             return; /* another node may see a node there, and choose that one */
     }

@@ -3,20 +3,20 @@
 #include <stdio.h>
 #include <strings.h>
 
-struct note {
+struct redis_metadata {
     const char *name, *since, *flags, *categories, *tips, *keys;
 };
 
-static const struct note notes[] = {
+static const struct redis_metadata all_metadata[] = {
 #define NOTE(name, since, flags, categories, tips, keys) {name, since, flags, categories, tips, keys},
 #include "server/command/command_notes.def"
 };
 
-static const struct note *note_of(const char *name)
+static const struct redis_metadata *metadata_of(const char *name)
 {
-    for (size_t i = 0; i < sizeof notes / sizeof notes[0]; i++) {
-        if (strcmp(notes[i].name, name) == 0)
-            return &notes[i];
+    for (size_t i = 0; i < sizeof all_metadata / sizeof all_metadata[0]; i++) {
+        if (strcmp(all_metadata[i].name, name) == 0)
+            return &all_metadata[i];
     }
     return NULL;
 }
@@ -75,17 +75,17 @@ static void add_keys(char keys[DESCRIPTION_KEYS], const struct command *c)
                  c->flags & CMD_WRITE ? "RW update" : "RO access");
 }
 
-static void take_note(struct command_description *d, const struct note *note)
+static void take_metadata(struct command_description *d, const struct redis_metadata *metadata)
 {
-    snprintf(d->flags, sizeof d->flags, "%s", note->flags);
-    snprintf(d->categories, sizeof d->categories, "%s", note->categories);
-    d->keys = note->keys;
-    d->tips = note->tips;
+    snprintf(d->flags, sizeof d->flags, "%s", metadata->flags);
+    snprintf(d->categories, sizeof d->categories, "%s", metadata->categories);
+    d->keys = metadata->keys;
+    d->tips = metadata->tips;
 }
 
 void describe(struct command_description *d, const struct command *c)
 {
-    const struct note *note = note_of(c->name);
+    const struct redis_metadata *metadata = metadata_of(c->name);
 
     *d = (struct command_description){.name = c->name,
                                       .group = c->group,
@@ -97,8 +97,8 @@ void describe(struct command_description *d, const struct command *c)
                                       .last_key = c->last_key,
                                       .key_step = c->key_step};
     snprintf(d->summary, sizeof d->summary, "%s", c->summary);
-    if (note != NULL) {
-        take_note(d, note);
+    if (metadata != NULL) {
+        take_metadata(d, metadata);
         return;
     }
     add_flags(d->flags, c->flags);
@@ -135,7 +135,7 @@ static void summarize(struct command_description *d, const struct command_family
 void describe_subcommand(struct command_description *d, const struct command *c,
                          const struct command_family *family, const struct subcommand *sub)
 {
-    const struct note *note = note_of(sub->full_name);
+    const struct redis_metadata *metadata = metadata_of(sub->full_name);
     int last = 0;
 
     *d = (struct command_description){.name = sub->full_name,
@@ -147,13 +147,13 @@ void describe_subcommand(struct command_description *d, const struct command *c,
                                       .family = family,
                                       .arity = sub->arity};
     summarize(d, family, sub->name);
-    if (note == NULL) {
+    if (metadata == NULL) {
         add_flags(d->flags, c->flags);
         add_categories(d->categories, c->group, c->flags);
         return;
     }
-    take_note(d, note);
-    d->since = note->since;
+    take_metadata(d, metadata);
+    d->since = metadata->since;
     if (sscanf(d->keys, "%d %d %d", &d->first_key, &last, &d->key_step) == 3)
         d->last_key = last < 0 ? last : d->first_key + last;
 }
@@ -167,7 +167,7 @@ size_t count_subcommands(const struct command_family *family)
 {
     size_t n = 1; /* HELP */
 
-    if (family == NULL || note_of(family->help_name) == NULL)
+    if (family == NULL || metadata_of(family->help_name) == NULL)
         return 0;
     for (const struct subcommand *sub = family->subcommands; sub->name != NULL; sub++)
         n++;
