@@ -117,8 +117,6 @@ static bool may_bring(struct joint_keys *j, const struct guest *g, uint64_t numb
 
     if (g == NULL || g->state != GUEST_COMES)
         return false;
-    if (number <= UINT32_MAX) /* each home of version 0.1.0 counts from 1, so this names no single stay */
-        return true;
     if (r->number != number)
         *r = (struct recall){number, j->asks};
     return g->ask <= r->asks;

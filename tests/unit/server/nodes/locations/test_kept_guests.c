@@ -261,11 +261,10 @@ static void a_dismissed_guest_is_remembered_until_its_item_has_left(void **state
 static void a_later_question_cannot_bring_a_stay_that_was_asked_back(void **state)
 {
     struct slice name = slice_of("n");
-    uint64_t stay = UINT64_MAX / 4, of_old_version = 1;
+    uint64_t stay = UINT64_MAX / 4;
 
     (void)state;
     assert_true(joint_keys_asks(joint, 0, name, &home_id, 1));
-    assert_true(joint_keys_may_come(joint, 0, name, of_old_version));
     assert_true(joint_keys_may_come(joint, 0, name, stay));
     assert_int_equal(joint_keys_return(joint, 0, name, stay, (instant){0}), RETURN_LATER);
     assert_false(joint_keys_arrives(joint, 0, name, &home_id, 0, false, 0, (instant){0}));
@@ -273,7 +272,6 @@ static void a_later_question_cannot_bring_a_stay_that_was_asked_back(void **stat
     assert_false(joint_keys_may_come(joint, 0, name, stay));
     assert_int_equal(joint_keys_return(joint, 0, name, stay, (instant){0}), RETURN_NONE);
     assert_true(joint_keys_may_come(joint, 0, name, stay + 1));
-    assert_true(joint_keys_may_come(joint, 0, name, of_old_version));
 }
 
 static void a_worker_with_older_routes_does_not_ask_the_previous_home(void **state)
