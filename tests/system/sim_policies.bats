@@ -89,7 +89,8 @@ breaks()
     needs cc
     lru=$CORRAL_ROOT/server/evict/policy_lru.c
     sim --example-policy >car.c
-    breaks "$lru" 's/return p->list.tail/for (;;)/' 'victim() has not returned after'
+    # The thread sanitizer delivers no timer signal in an empty loop.
+    [ "${VARIANT:-}" = tsan ] || breaks "$lru" 's/return p->list.tail/for (;;)/' 'victim() has not returned after'
     breaks "$lru" 's/return p->list.tail/return 1 + lru_victim(p)/' 'victim() has crashed'
     breaks "$lru" 's/return p->list.tail/return 0/' 'victim() returned no item'
     breaks "$lru" 's/return p->list.tail/static int n; return n++ % 3 ? p->list.tail : p->list.head/' 'two caches'
