@@ -265,7 +265,12 @@ start_cluster()
         start_member "$i" --cluster-opens "$opens" "$@" || return 1
     done
     use 0
-    eventually together "$n"
+    eventually together "$n" && return
+    for ((i = 0; i < n; i++)); do # the logs do not say what a new cluster waits for
+        answer_from "${PORTS[i]}" INFO cluster && echo "$SAID" >&2
+        answer_from "${PORTS[i]}" CLUSTER NODES && echo "$SAID" >&2
+    done
+    return 1
 }
 
 use()
