@@ -23,6 +23,7 @@ def play(s):
         for reader in readers:
             reader.send(["GET", key])
             sleep(0.002)
+            resp("PING")  # a node that was preempted reads several of them in any order, but the last one has to wait
         readers[-1].close()
         sleep(1)
     assert "timeout: 1. Name their timeout: corral protect --client-timeout <time> 'page*'" in advice(s)

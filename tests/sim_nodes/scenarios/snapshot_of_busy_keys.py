@@ -13,13 +13,14 @@ class Counter:
 
     def __init__(self, s, keys):
         self.clients, self.runs, self.longest = {key: s.client(k) for k, key in keys.items()}, True, 0
+        self.last = 0  # the last reply
         self.result = s.meanwhile(self.count)
 
     def count(self):
         while self.runs:
             for key, client in self.clients.items():
                 began = now()
-                client("INCR", key)
+                self.last = client("INCR", key)
                 self.longest = max(self.longest, now() - began)
                 sleep(0.0002)
 
@@ -37,7 +38,7 @@ def read_beside(s, busy):
         values = [value for k, value in zip(keys, read(client, keys.values())) if k in busy]
         assert values == sorted(values, reverse=True) and values[0] - values[-1] <= 1, values
         seen.add(values[0])
-        sleep(0.002)
+        s.until(lambda: counter.last > max(seen), look=0.002)
     assert len(seen) == 4
     return counter.stop()
 
