@@ -55,6 +55,7 @@ def quiet_keys_take_one_round_trip(s):
 def locks_of_a_frozen_reader_expire(s):
     keys, delayed = {k: s.key_of(k, "frozen:") for k in (2, 3)}, s.total("cluster_gather_writes_delayed")
     counter = Counter(s, keys)
+    s.until(lambda: counter.last > 1, look=0.002)  # quiet keys need no locks
     with s.routes([(2, 1), (3, 1)], latency=0.03):
         result = s.meanwhile(lambda: read(s.client(1), keys.values()))
         s.until(lambda: s.total("cluster_gather_writes_delayed") > delayed, look=0.005)
