@@ -267,8 +267,8 @@ start_cluster()
     use 0
     eventually together "$n" && return
     for ((i = 0; i < n; i++)); do # the logs do not say what a new cluster waits for
-        answer_from "${PORTS[i]}" INFO cluster && echo "$SAID" >&2
-        answer_from "${PORTS[i]}" CLUSTER NODES && echo "$SAID" >&2
+        if answer_from "${PORTS[i]}" INFO cluster; then echo "$SAID" >&2; fi
+        if answer_from "${PORTS[i]}" CLUSTER NODES; then echo "$SAID" >&2; fi
     done
     return 1
 }
