@@ -55,7 +55,7 @@ void outage_limit_call(const struct exec *x, const struct ask *ask, uint16_t nod
                        instant deadline, struct call_options *options);
 /* Returns the `silence_ms` for a question of a script, during which this node serves no other request. */
 uint32_t outage_silence_in_script(const struct exec *x, uint16_t node);
-/* The same for a node whose link has worked so far. */
+/* Returns that `silence_ms` for a link that has worked so far. */
 uint32_t outage_max_silence_in_script(const struct exec *x);
 
 #endif
