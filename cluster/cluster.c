@@ -198,7 +198,7 @@ static const struct view *view_with(struct cluster *c, uint64_t epoch)
             m = bsearch(&key, c->parts, parts.member_count, sizeof key, view_member_compare);
         c->holders[g] = m != NULL ? (uint16_t)(m - c->parts) : NOBODY;
         if (m != NULL && (held->source.boots == 0 || cluster_life(c, &held->source) == HOLDER_LIVES))
-            c->all_live[g / 64] |= UINT64_C(1) << g % 64;
+            granule_set_add(c->all_live, g);
     }
     view = view_new(&parts, &fault);
     CHECK(view != NULL || fault == VIEW_NO_MEMORY);

@@ -6,6 +6,7 @@
 #include "cluster/granule/granule.h"
 #include "cluster/holders/holder_message.h"
 #include "cluster/members/rumours.h"
+#include "server/base/prefetch.h"
 
 enum { TABLE_SESSIONS_MAX = 16 };
 
@@ -27,8 +28,8 @@ struct cluster {
     uint16_t weight; /* the real weight; this node announces it after it has got the table */
     bool started, draining, left;
     int64_t drained_us; /* when cluster_drain() was called */
-    /* For cluster_take_changes(). Each round of questions sets it, and so does each request for a view. Code
-     * that changes a granule at another time has to set it. */
+    /* For cluster_take_changes(). It is set by granule_activate(), by a round with a changing granule, and by
+     * each request for a view. Code that changes a granule at another time has to set it. */
     bool has_changes;
 
     struct cluster_state state;
@@ -48,8 +49,9 @@ struct cluster {
 
     struct holders *table;
     struct granule *granules;
-    uint64_t active[GRANULES_MAX / 64]; /* one bit for each; see granule_activate() */
-    uint32_t gives;                     /* number of granules that have a recipient */
+    uint64_t active[GRANULES_MAX / 64];   /* the set of those that this node wants, serves or transfers */
+    uint64_t changing[GRANULES_MAX / 64]; /* those with more work than renewals; see has_work() in leases.c */
+    uint32_t gives;                       /* granules that have a recipient */
     /* holder_gossip.c */
     struct rumours *news; /* granules with a new entry */
     int64_t news_us, spread_us;
@@ -79,38 +81,50 @@ static inline unsigned granules_of(const struct cluster *c)
     return c->options.rules.granules;
 }
 
-/* Most granules belong to other nodes, and scans skip them. So call this when a granule ceases to be idle, as
- * is_idle() in leases.c defines it. It stays active until a round finds it idle again. */
-static inline void granule_activate(struct cluster *c, unsigned g)
+static inline bool granule_set_has(const uint64_t *set, unsigned g)
 {
-    c->active[g / 64] |= UINT64_C(1) << g % 64;
+    return set[g / 64] >> g % 64 & 1;
 }
 
-static inline bool granule_is_active(const struct cluster *c, unsigned g)
+static inline void granule_set_add(uint64_t *set, unsigned g)
 {
-    return c->active[g / 64] >> g % 64 & 1;
+    set[g / 64] |= UINT64_C(1) << g % 64;
+}
+
+/* Call this when a granule needs more than renewals, or scans will skip it. Only rounds undo it. */
+static inline void granule_activate(struct cluster *c, unsigned g)
+{
+    granule_set_add(c->active, g);
+    granule_set_add(c->changing, g);
+    c->has_changes = true;
 }
 
 /* A quick test. Returns false if the entry in the table of holders is known to name no dead process. */
 static inline bool granule_may_name_dead(const struct cluster *c, unsigned g)
 {
-    return c->dirty || !(c->all_live[g / 64] >> g % 64 & 1);
+    return c->dirty || !granule_set_has(c->all_live, g);
 }
 
-static inline unsigned next_active(const struct cluster *c, unsigned g, bool with_dead)
+/* Scans mostly wait for memory, so this also prefetches the leases that follow. */
+static inline unsigned first_in_word(const struct cluster *c, uint64_t word, uint64_t bits)
 {
-    for (; g < granules_of(c); g = (g / 64 + 1) * 64) {
-        uint64_t may_name_dead = c->dirty ? UINT64_MAX : ~c->all_live[g / 64];
-        uint64_t bits = (c->active[g / 64] | (with_dead ? may_name_dead : 0)) >> g % 64;
+    uint64_t ahead = bits & (bits - 1);
 
-        if (bits != 0)
-            return g + (unsigned)__builtin_ctzll(bits);
-    }
-    return g;
+    ahead &= ahead - 1;
+    ahead &= ahead - 1;
+    if (ahead != 0)
+        prefetch_lines(&c->granules[word * 64 + (unsigned)__builtin_ctzll(ahead)].is_served, 3);
+    return (unsigned)word * 64 + (unsigned)__builtin_ctzll(bits);
 }
-#define FOR_EACH_ACTIVE(c, g) for (unsigned g = 0; (g = next_active(c, g, false)) < granules_of(c); g++)
+/* These may miss a granule that is added during the loop. Do not leave them with `break`. */
+#define FOR_EACH_IN(c, bits_of_word, g)                                                                      \
+    for (uint64_t word = 0, bits; word * 64 < granules_of(c) && (bits = (bits_of_word), true); word++)       \
+        for (unsigned g; bits != 0 && (g = first_in_word(c, word, bits), true); bits &= bits - 1)
+#define FOR_EACH_ACTIVE(c, g)   FOR_EACH_IN (c, (c)->active[word], g)
+#define FOR_EACH_CHANGING(c, g) FOR_EACH_IN (c, (c)->changing[word], g)
 /* Also visits those for which granule_may_name_dead() is true. */
-#define FOR_EACH_RELEVANT(c, g) for (unsigned g = 0; (g = next_active(c, g, true)) < granules_of(c); g++)
+#define FOR_EACH_OR_DEAD(c, set, g)                                                                          \
+    FOR_EACH_IN (c, (c)->dirty ? UINT64_MAX : (set)[word] | ~(c)->all_live[word], g)
 
 /* ---- cluster.c ---- */
 int64_t cluster_now(const struct cluster *);

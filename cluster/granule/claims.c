@@ -338,7 +338,7 @@ void claims_sources(struct cluster *c, const struct view *view)
 {
     for (unsigned g = 0; g < granules_of(c); g++) {
         c->next_source[g] = NOBODY;
-        if (!granule_is_active(c, g))
+        if (!granule_set_has(c->active, g))
             continue;
         failover_follow(c, g);
         /* Items are pulled only after this node may serve the granule. Before that, they may turn out to be
@@ -366,7 +366,7 @@ uint32_t cluster_pulled_from(const struct cluster *c)
 
 bool claims_are_open(const struct cluster *c)
 {
-    FOR_EACH_RELEVANT (c, g)
+    FOR_EACH_OR_DEAD (c, c->changing, g)
         if (c->granules[g].pull != PULL_NONE || failover_will_claim(c, g))
             return true;
     return cluster_pulled_from(c) > 0 || awaits_answer(c);

@@ -226,7 +226,7 @@ void failover_review(struct cluster *c, unsigned g, enum serving_lease_advice ad
         *(claim->has_replica ? &failover->refused : &failover->refused_offer) = lease->copied;
     failover->withdrawn = lease->data_epoch;
     failover->withdraws_us = cluster_now(c) + WITHDRAWAL_LEASES * c->options.lease_us;
-    granule_release(&c->granules[g]);
+    granule_release(c, g);
     if (claim->is_transfer || c->granules[g].pull != PULL_FROM_DONOR) /* a donor gets its whole time */
         lease->since_us = claim->has_replica ? claim->since_us : 1;   /* an offer follows the others' turn */
     leases_soon(c);
@@ -423,6 +423,7 @@ static bool stands_in(struct cluster *c, unsigned g, const struct manifest_entry
     failover->offered_fence_count = entry->fence_count;
     give_begin(c, g, GIVE_FROM_REPLICA, &held->holder);
     c->granules[g].yielded = (struct yielded){0};
+    c->granules[g].must_announce_transfer = false;
     set_promotion(c, g, &held->source, PROMOTION_OFFERED);
     claims_seen(c);
     return true;
@@ -480,11 +481,11 @@ static void send_offers(struct cluster *c, const struct node_id **to, const stru
 }
 
 /* Returns true if the granule waits for an absent node, although a standby would have taken over by now. */
-static bool note_absence(struct cluster *c, unsigned g)
+static bool note_absence(struct cluster *c, unsigned g, bool is_absent)
 {
     struct failover *failover = &c->granules[g].failover;
 
-    if (c->state.view->holder[g] != NOBODY || !is_dead(c, &holders_at(c->table, g)->holder))
+    if (!is_absent)
         failover->holder_died_us = 0;
     else if (failover->holder_died_us == 0 || !c->leases->has_quorum) /* this node may be the absent one */
         failover->holder_died_us = cluster_now(c);
@@ -504,17 +505,18 @@ bool failover_round(struct cluster *c)
         return false;
     c->leases->awaited = 0;
     memset(to, 0, granules_of(c) * sizeof *to);
-    FOR_EACH_RELEVANT (c, g) {
+    FOR_EACH_OR_DEAD (c, c->changing, g) {
         struct failover *failover = &c->granules[g].failover;
+        bool is_absent = c->state.view->holder[g] == NOBODY && is_dead(c, &holders_at(c->table, g)->holder);
 
-        if (c->state.view->holder[g] == NOBODY)
-            granule_activate(c, g);
-        if (!granule_is_active(c, g) && !is_dead(c, &holders_at(c->table, g)->source))
+        if (is_absent)
+            granule_set_add(c->changing, g);
+        else if (!granule_set_has(c->changing, g) && !is_dead(c, &holders_at(c->table, g)->source))
             continue;
         /* If it is the holder again, it has new items. */
         if (process_equals(&failover->stale_donor, &holders_at(c->table, g)->holder))
             failover->stale_donor = no_process;
-        c->leases->awaited += note_absence(c, g);
+        c->leases->awaited += note_absence(c, g, is_absent);
         has_claims |= failover_claims_rest(c, g);
         follow_promotion(c, g);
         to[g] = offer_for(c, g, &items[g]);

@@ -18,10 +18,11 @@ bool granule_waits(struct granule *granule, enum wait_reason reason, int64_t unt
     return now < until_us;
 }
 
-void granule_release(struct granule *granule)
+void granule_release(struct cluster *c, unsigned g)
 {
-    granule->released = granule->lease.data_epoch;
-    serving_lease_drop(&granule->lease);
+    granule_activate(c, g);
+    c->granules[g].released = c->granules[g].lease.data_epoch;
+    serving_lease_drop(&c->granules[g].lease);
 }
 
 void pull_enter(struct granule *granule, enum pull_state next)

@@ -9,7 +9,6 @@
 struct yielded {
     struct data_epoch data_epoch;
     uint32_t items_id; /* of the serving lease that has ended */
-    bool is_announced; /* all in-sync standbys know of the transfer */
     struct node_process to;
     uint64_t process;
 };
@@ -65,14 +64,15 @@ struct granule {
     struct node_process recipient; /* still has to pull items from this node */
     struct node_process tell;      /* will get the entry of the granule after the next view is published */
     struct node_process done;      /* will be told that this node has pulled all items */
-    struct failover failover;
     struct yielded yielded;
-    int64_t backoff_us;         /* after a split vote, this node does not ask until then */
+    int64_t backoff_us; /* after a split vote, this node does not ask until then */
+    struct failover failover;
     struct data_epoch released; /* the voters have yet to learn of this release */
     struct granule_loss loss;
-    bool is_claimed;       /* the holder has not answered the last claim of this node yet */
-    bool is_served;        /* the table and the next view know that the lease runs */
-    enum wait_reason wait; /* of the last round; valid until wait_us */
+    bool is_claimed;             /* the holder has not answered the last claim of this node yet */
+    bool is_served;              /* the table and the next view know that the lease runs */
+    bool must_announce_transfer; /* some in-sync standby does not know of `yielded` yet */
+    enum wait_reason wait;       /* of the last round; valid until wait_us */
     int64_t wait_us;
     enum pull_state pull;
     enum give_state give;
@@ -86,7 +86,7 @@ struct cluster;
 /* Returns true if the time is not up yet, and records what the granule waits for. */
 bool granule_waits(struct granule *, enum wait_reason, int64_t until_us, int64_t now_us);
 /* Stops asking for the granule, and tells the voters in the next round. */
-void granule_release(struct granule *);
+void granule_release(struct cluster *, unsigned granule);
 /* These two check the transition against states.def. */
 void pull_enter(struct granule *, enum pull_state);
 void give_enter(struct granule *, enum give_state);

@@ -345,8 +345,6 @@ static void review_answers(struct cluster *c, unsigned g, int64_t now)
 
 static bool is_wanted(const struct cluster *c, unsigned g, bool calm)
 {
-    if (!granule_is_active(c, g) && !granule_may_name_dead(c, g))
-        return false; /* another node serves it */
     if (lease_runs(&c->granules[g].lease))
         return !c->left || c->dirty;
     /* The voters may already have granted this node's claim as a standby, even if the holder is back. */
@@ -362,12 +360,13 @@ static void review(struct cluster *c, unsigned g, bool calm, int64_t now)
     if ((c->left && c->leases->will_save) || (lease->state == LEASE_ASKS_WITH_FILE && !c->learned))
         return;
     if (!is_wanted(c, g, calm)) {
-        if (granule_is_active(c, g) || lease->since_us != 0)
-            granule_release(&c->granules[g]);
-        else
-            lease->items_id++; /* a release would change nothing else, but write much memory */
+        if (granule_set_has(c->active, g) && (lease->state != LEASE_IDLE || lease->since_us != 0))
+            granule_release(c, g);
         return;
     }
+    if (lease_runs(lease) && !manifest_must_outbid(c, g, now))
+        return;
+    granule_activate(c, g);
     switch (lease->state) {
     case LEASE_IDLE: begin_to_ask(c, g, now); return;
     case LEASE_ASKS_WITH_FILE:
@@ -378,23 +377,25 @@ static void review(struct cluster *c, unsigned g, bool calm, int64_t now)
     case LEASE_ASKS_WITH_ITEMS:
     case LEASE_ASKS_WITH_REPLICA: review_answers(c, g, now); return;
     case LEASE_TAKEN_OVER:
-    case LEASE_SERVING:
-        if (manifest_must_outbid(c, g, now))
-            serving_lease_raise_epoch(&c->leases->terms, lease);
-        return;
+    case LEASE_SERVING: serving_lease_raise_epoch(&c->leases->terms, lease); return;
     }
 }
 
-/* Returns true if all states of the granule are the initial ones, and nothing is left to do for it. */
-static bool is_idle(const struct cluster *c, unsigned g, int64_t now)
+/* Returns true if a transfer, a takeover, a release or a wait is not finished. */
+static bool has_work(const struct granule *granule, int64_t now)
 {
-    const struct granule *granule = &c->granules[g];
     const struct failover *failover = &granule->failover;
 
-    return granule->lease.state == LEASE_IDLE && granule->pull == PULL_NONE && granule->give == GIVE_NONE &&
-           failover->promotion == PROMOTION_NONE && !granule->is_served && c->leases->until_us[g] == 0 &&
-           (granule->yielded.is_announced || granule->yielded.data_epoch.number == 0) &&
-           now >= failover->withdraws_us && failover->holder_died_us == 0 && failover->stale_donor.boots == 0;
+    return granule->pull != PULL_NONE || granule->give != GIVE_NONE || granule->must_announce_transfer ||
+           lease_is_takeover(&granule->lease) || failover->promotion != PROMOTION_NONE ||
+           now < failover->withdraws_us || failover->holder_died_us != 0 || failover->stale_donor.boots > 0 ||
+           granule->released.number > 0 || granule->wait_us != 0;
+}
+
+static bool is_idle(const struct cluster *c, unsigned g)
+{
+    return c->granules[g].lease.state == LEASE_IDLE && c->granules[g].lease.since_us == 0 &&
+           !c->granules[g].is_served && c->leases->until_us[g] == 0;
 }
 
 /* Decides for each granule what to ask for, and sends the questions to the voters. The next round follows
@@ -406,18 +407,23 @@ static void round_of_questions(struct cluster *c, int64_t now)
     unsigned rest;
     int64_t pause_us;
 
-    for (unsigned g = 0; g < granules_of(c); g++)
+    FOR_EACH_CHANGING (c, g) {
         c->granules[g].wait_us = 0;
+        c->has_changes |= granule_set_has(c->active, g);
+    }
     urgent = failover_round(c);
     wait_note_quorum(c, now);
     failover_raise_epochs(c);
     urgent = urgent || l->must_raise_epochs;
-    for (unsigned g = 0; g < granules_of(c); g++) {
+    FOR_EACH_OR_DEAD (c, c->active, g) {
+        const struct serving_lease *lease = &c->granules[g].lease;
+
         review(c, g, calm, now);
-        if (!granule_is_active(c, g))
-            continue;
-        urgent = urgent || (c->granules[g].lease.state != LEASE_IDLE && !leases_vouched(c, g)) ||
-                 c->granules[g].pull != PULL_NONE || leases_donor(c, g)->boots > 0;
+        urgent = urgent || (lease_runs(lease) ? !serving_lease_is_vouched(&l->terms, lease, now)
+                                              : lease->state != LEASE_IDLE);
+    }
+    FOR_EACH_CHANGING (c, g) {
+        urgent = urgent || c->granules[g].pull != PULL_NONE || leases_donor(c, g)->boots > 0;
         news = news || c->granules[g].released.number > 0;
     }
     leases_fetch(c);
@@ -425,9 +431,12 @@ static void round_of_questions(struct cluster *c, int64_t now)
     for (unsigned voter = 0; voter < l->terms.voters; voter++)
         if (!(rest >> voter & 1))
             leases_ask_voter(c, voter);
-    FOR_EACH_ACTIVE (c, g) {
+    FOR_EACH_CHANGING (c, g) {
         c->granules[g].released = (struct data_epoch){0};
-        if (is_idle(c, g, now))
+        if (has_work(&c->granules[g], now) || !(is_idle(c, g) || lease_runs(&c->granules[g].lease)))
+            continue;
+        c->changing[g / 64] &= ~(UINT64_C(1) << g % 64);
+        if (is_idle(c, g))
             c->active[g / 64] &= ~(UINT64_C(1) << g % 64);
     }
     pause_us = c->options.lease_us / (urgent ? URGENT_ROUNDS : ROUNDS);
@@ -445,7 +454,6 @@ void leases_decide(struct cluster *c, int64_t now)
     if (now < c->leases->round_us && now < c->leases->end_us)
         return;
     if (now >= c->leases->round_us) {
-        c->has_changes = true;
         leases_bind(c);
         if (now >= c->leases->end_us || !c->leases->bound || c->dirty)
             leases_look(c); /* leases that have ended must be known before questions are sent */
@@ -472,6 +480,22 @@ static bool shows_unclear_seeds(const struct cluster *c, const struct message_se
 
     return !c->leases->has_heard_quorum && c->leases->record.number == 0 && r != NULL &&
            r->state == MEMBER_ALIVE;
+}
+
+static void on_reply(struct cluster *c, const struct message_sender *from, const struct grant_message *m)
+{
+    /* An earlier process at this address may have asked voters that this one does not know. */
+    if (!leases_are_used(c) || m->asker != c->leases->terms.self)
+        return;
+    if (m->type == GRANT_GIVEN) {
+        leases_take_data_epochs(c, from, m);
+    } else if (leases_voter_of(c, from) < c->leases->record.count) {
+        if (!leases_hear(c, leases_voter_of(c, from), m))
+            return;
+    } else if (shows_unclear_seeds(c, from)) {
+        leases_unclear(c);
+    }
+    leases_look(c);
 }
 
 bool leases_message(struct cluster *c, const struct message_sender *from, struct slice packet)
@@ -506,21 +530,8 @@ bool leases_message(struct cluster *c, const struct message_sender *from, struct
     case GRANT_RENEWED:
     case GRANT_ANSWERS:
     case GRANT_OTHERS:
-        /* An earlier process at this address may have asked voters that this one does not know. */
-        if (!leases_are_used(c) || m.asker != c->leases->terms.self)
-            break;
-        if (leases_voter_of(c, from) < c->leases->record.count)
-            leases_hear(c, leases_voter_of(c, from), &m);
-        else if (shows_unclear_seeds(c, from))
-            leases_unclear(c);
-        break;
-    case GRANT_GIVEN:
-        if (leases_are_used(c) && m.asker == c->leases->terms.self)
-            leases_take_data_epochs(c, from, &m);
-        break;
+    case GRANT_GIVEN: on_reply(c, from, &m); break;
     }
-    if (leases_are_used(c))
-        leases_look(c);
     return true;
 }
 
@@ -532,9 +543,13 @@ void leases_check(const struct cluster *c)
         voter_check(&c->leases->voter);
     vouches_check(c);
     for (unsigned g = 0; leases_are_used(c) && g < granules_of(c); g++) {
-        if (granule_is_active(c, g))
+        if (g + 6 < granules_of(c))
+            prefetch_lines(&c->granules[g + 6].failover.stale_donor.boots,
+                           granule_set_has(c->active, g + 6) ? 9 : 3);
+        if (granule_set_has(c->active, g))
             serving_lease_check(&c->leases->terms, &c->granules[g].lease);
         else
-            CHECK(is_idle(c, g, NEVER_US));
+            CHECK(is_idle(c, g));
+        CHECK(granule_set_has(c->changing, g) || !has_work(&c->granules[g], NEVER_US));
     }
 }

@@ -89,13 +89,13 @@ static uint64_t marks_of(const struct cluster *c, unsigned voter)
 }
 
 /* Handles an answer of a voter. If the voter could not renew all leases with one mark, the next question
- * names each granule. */
-void leases_hear(struct cluster *c, unsigned voter, const struct grant_message *m)
+ * names each granule. Returns false if it has only answered requests for new leases, and none has begun. */
+bool leases_hear(struct cluster *c, unsigned voter, const struct grant_message *m)
 {
     struct leases *l = c->leases;
     int64_t now = cluster_now(c);
     const struct record *r = leases_who_has(c, voter);
-    bool raise_waits;
+    bool raise_waits, has_news = m->type == GRANT_RENEWED;
 
     if (m->type == GRANT_OTHERS) {
         struct address at = leases_voter_at(c, voter);
@@ -103,7 +103,7 @@ void leases_hear(struct cluster *c, unsigned voter, const struct grant_message *
         c->counters.seats_other_list++;
         l->other_us[voter] = now;
         adverts_tell_record(c, &at);
-        return;
+        return true;
     }
     if (!voter_answers(&l->heard[voter], now, c->options.lease_us))
         leases_soon(c); /* this node has not asked the voter for any granule yet */
@@ -111,7 +111,6 @@ void leases_hear(struct cluster *c, unsigned voter, const struct grant_message *
     voter_heard(&l->heard[voter], r != NULL ? r->incarnation >> 16 : 0, m->asked_us, c->options.lease_us);
     if (raise_waits && cluster_heard_voters_since(c, l->raise_us))
         leases_now(c);
-    l->knows_vouches = false;
     if (m->type == GRANT_RENEWED && m->marks == 0 && marks_of(c, voter) != 0) {
         l->ask_all[voter] = true;
         leases_soon(c);
@@ -122,15 +121,20 @@ void leases_hear(struct cluster *c, unsigned voter, const struct grant_message *
     }
     for (unsigned i = 0; m->type == GRANT_ANSWERS && i < m->count; i++) {
         struct grant_item item = grant_message_item(m, i);
+        struct serving_lease *lease = &c->granules[item.granule].lease;
         struct grant_reply a = {item.flags & GRANT_FLAG_GRANTED,
                                 item.flags & GRANT_FLAG_VOUCHES,
                                 item.flags & GRANT_FLAG_REVOUCHES,
                                 item.data_epoch,
                                 item.mark,
                                 false};
-        c->has_changes |=
-            serving_lease_answered(&l->terms, &c->granules[item.granule].lease, voter, m->asked_us, &a, now);
+        bool is_new = lease->state == LEASE_ASKS_EMPTY || lease->state == LEASE_ASKS_WITH_REPLICA;
+
+        c->has_changes |= serving_lease_answered(&l->terms, lease, voter, m->asked_us, &a, now);
+        has_news |= !is_new || lease_runs(lease);
     }
+    l->knows_vouches &= !has_news;
+    return has_news;
 }
 
 /* While all voters answer, a majority is enough for each round. So the other voters need no question, but
@@ -185,11 +189,11 @@ static void send(struct cluster *c, unsigned voter, const struct grant_writer *w
 static void put(struct cluster *c, unsigned voter, struct grant_writer *w, uint8_t *room,
                 enum grant_message_type type, const struct grant_item *item)
 {
-    struct grant_message m = {
-        .type = type, .asker = c->leases->terms.self, .list = c->leases->list, .asked_us = cluster_now(c)};
+    struct grant_message m = {.type = type, .asker = c->leases->terms.self, .list = c->leases->list};
 
     if (item != NULL && w->count > 0 && grant_write_item(w, item))
         return;
+    m.asked_us = cluster_now(c);
     if (w->count > 0)
         send(c, voter, w);
     w->count = 0;
@@ -222,12 +226,12 @@ void leases_ask_voter(struct cluster *c, unsigned voter)
         if (!voter_answers(&l->heard[voter], renewal.asked_us, c->options.lease_us))
             return; /* this node will ask for more when the voter answers */
     }
-    FOR_EACH_ACTIVE (c, g)
+    FOR_EACH_CHANGING (c, g)
         if (renewal.asked_us < c->granules[g].failover.withdraws_us)
             put(c, voter, &w, room, GRANT_WITHDRAW,
                 &(struct grant_item){g, 0, c->granules[g].failover.withdrawn, 0});
     put(c, voter, &w, room, GRANT_WITHDRAW, NULL);
-    FOR_EACH_ACTIVE (c, g)
+    FOR_EACH_CHANGING (c, g)
         if (c->granules[g].released.number > 0)
             put(c, voter, &w, room, GRANT_ASK,
                 &(struct grant_item){g, GRANT_RELEASED, c->granules[g].released, 0});
@@ -245,7 +249,7 @@ void leases_ask_voter(struct cluster *c, unsigned voter)
             &(struct grant_item){g, q.serving ? GRANT_FLAG_SERVING : 0, q.data_epoch, q.mark});
     }
     put(c, voter, &w, room, GRANT_ASK, NULL);
-    FOR_EACH_ACTIVE (c, g) {
+    FOR_EACH_CHANGING (c, g) {
         const struct serving_lease *lease = &c->granules[g].lease;
         if (lease_is_takeover(lease) && lease->data_epoch.transfers == 0 && has_turn(c, g, turn))
             put(c, voter, &w, room, GRANT_TAKE_OVER,

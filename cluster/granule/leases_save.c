@@ -28,7 +28,7 @@ static bool has_valid_items(const struct cluster *c, unsigned g)
 {
     const struct serving_lease *lease = &c->granules[g].lease;
 
-    return lease_has_items(lease) && !lease_is_takeover(lease) && lease->items_id == c->leases->items_id[g] &&
+    return lease_has_own_items(lease) && lease->items_id == c->leases->items_id[g] &&
            (!lease_runs(lease) || c->state.view->holder[g] == c->state.self);
 }
 

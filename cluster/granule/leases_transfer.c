@@ -10,9 +10,9 @@ void leases_yield(struct cluster *c, unsigned g, const struct node_process *to)
 {
     if (!leases_are_used(c))
         return;
-    c->granules[g].yielded = (struct yielded){
-        .to = *to, .items_id = c->granules[g].lease.items_id, .is_announced = !standbys_exist(c)};
+    c->granules[g].yielded = (struct yielded){.to = *to, .items_id = c->granules[g].lease.items_id};
     c->granules[g].yielded.data_epoch = serving_lease_give(&c->granules[g].lease);
+    c->granules[g].must_announce_transfer = standbys_exist(c) && c->granules[g].yielded.data_epoch.number > 0;
     c->granules[g].is_served = false;
 }
 
@@ -30,7 +30,7 @@ void leases_given(struct cluster *c, unsigned g)
     }
     c->granules[g].lease.since_us = 0; /* the wait for the data epoch begins only now */
     if (c->granules[g].lease.state != LEASE_IDLE)
-        granule_release(&c->granules[g]);
+        granule_release(c, g);
 }
 
 /* If this node needs leases, it pulls no items before it knows their data epoch, so `pull` still has the
@@ -89,7 +89,7 @@ void leases_tell_data_epochs(struct cluster *c, const struct message_sender *fro
     for (unsigned i = 0; i < m->count; i++) {
         struct grant_item item = grant_message_item(m, i);
         struct yielded *y = &c->granules[item.granule].yielded;
-        if (y->data_epoch.number > 0 && !y->is_announced && standbys_exist(c))
+        if (c->granules[item.granule].must_announce_transfer && standbys_exist(c))
             continue; /* the other node asks again */
         if (c->leases->has_standbys && !node_id_equals(&y->to.id, &from->id))
             continue; /* the request is for an earlier process of this node, whose standby has the items */
@@ -121,7 +121,7 @@ void leases_take_data_epochs(struct cluster *c, const struct message_sender *fro
 /* Asks each donor for the data epochs of the granules that it has transferred to this node. */
 void leases_fetch(struct cluster *c)
 {
-    FOR_EACH_ACTIVE (c, g) {
+    FOR_EACH_CHANGING (c, g) {
         const struct node_process *donor = leases_donor(c, g);
         bool first = donor->boots > 0;
         for (unsigned i = g; first && i-- > 0;) /* backwards, because a match is usually near */

@@ -20,7 +20,7 @@ static void fill_manifest_entry(const struct cluster *c, unsigned g, struct mani
     *entry = (struct manifest_entry){.transfer = c->granules[g].pull != PULL_NONE ? TRANSFER_RECIPIENT
                                                  : is_donor(c, g)                 ? TRANSFER_DONOR
                                                                                   : TRANSFER_NONE};
-    if (lease_has_items(lease) && !lease_is_takeover(lease)) {
+    if (lease_has_own_items(lease)) {
         entry->data_epoch = lease->data_epoch;
         entry->items_id = lease->items_id;
         if (c->granules[g].pull != PULL_NONE && c->granules[g].pull != PULL_FROM_STANDBY)
@@ -38,16 +38,20 @@ void cluster_manifest(const struct cluster *c, struct manifest_entry *manifest,
     memset(filled, 0, sizeof c->active);
     if (!standbys_exist(c))
         return;
-    memcpy(filled, c->active, sizeof c->active);
-    FOR_EACH_ACTIVE (c, g)
+    FOR_EACH_ACTIVE (c, g) {
+        if (!lease_has_own_items(&c->granules[g].lease) && c->granules[g].pull == PULL_NONE &&
+            !is_donor(c, g))
+            continue;
         fill_manifest_entry(c, g, &manifest[g]);
+        granule_set_add(filled, g);
+    }
 }
 
 static bool is_unannounced(const struct cluster *c, unsigned g)
 {
     const struct serving_lease *lease = &c->granules[g].lease;
 
-    return lease_has_items(lease) && !lease_runs(lease) && !lease_is_takeover(lease) &&
+    return lease_has_own_items(lease) && !lease_runs(lease) &&
            data_epoch_compare(&lease->data_epoch, &c->granules[g].failover.announced) != 0;
 }
 
@@ -60,7 +64,7 @@ void cluster_on_manifest_acked(struct cluster *c)
     FOR_EACH_ACTIVE (c, g) {
         has_waited |= is_unannounced(c, g);
         c->granules[g].failover.announced = c->granules[g].lease.data_epoch;
-        c->granules[g].yielded.is_announced = true;
+        c->granules[g].must_announce_transfer = false;
     }
     if (has_waited)
         leases_now(c);
@@ -143,11 +147,12 @@ void failover_raise_epochs(struct cluster *c)
     if (!l->must_raise_epochs || !(l->expiry_us != 0 ? end_leases(c) : may_raise_epochs(c)))
         return;
     l->must_raise_epochs = false;
+    c->has_changes = true;
     for (unsigned g = 0; g < granules_of(c); g++) {
         serving_lease_lapse(&l->terms, &c->granules[g].lease, cluster_now(c));
         if (lease_runs(&c->granules[g].lease))
             serving_lease_raise_epoch(&l->terms, &c->granules[g].lease);
-        else if (lease_has_items(&c->granules[g].lease) && !lease_is_takeover(&c->granules[g].lease))
+        else if (lease_has_own_items(&c->granules[g].lease))
             /* The voters get no release and keep their grants, so the standby has no head start. */
             (void)serving_lease_release(&c->granules[g].lease);
     }
@@ -157,7 +162,6 @@ void cluster_raise_epochs(struct cluster *c)
 {
     if (!leases_are_used(c))
         return;
-    c->has_changes = true;
     c->leases->must_raise_epochs = true;
     c->leases->raise_us = cluster_now(c);
     failover_raise_epochs(c);

@@ -191,7 +191,7 @@ struct data_epoch serving_lease_save(struct serving_lease *lease)
  * contains the marks of the old one. So the voters know that the items are the same. */
 void serving_lease_raise_epoch(const struct serving_lease_terms *terms, struct serving_lease *lease)
 {
-    CHECK(lease_runs(lease) || (lease_has_items(lease) && !lease_is_takeover(lease)));
+    CHECK(lease_runs(lease) || lease_has_own_items(lease));
     lease->since_us = 0;
     if (lease->former.number == 0)
         lease->former = lease->data_epoch;

@@ -91,6 +91,11 @@ static inline bool lease_has_items(const struct serving_lease *lease)
     return lease->state != LEASE_IDLE && lease->state != LEASE_ASKS_EMPTY;
 }
 
+static inline bool lease_has_own_items(const struct serving_lease *lease)
+{
+    return lease_has_items(lease) && !lease_is_takeover(lease);
+}
+
 /* Checks the transition against states.def. The caller uses it to leave LEASE_TAKEN_OVER and
  * LEASE_ASKS_WITH_FILE. */
 void serving_lease_enter(struct serving_lease *, enum granule_state);

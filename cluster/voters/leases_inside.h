@@ -262,7 +262,7 @@ void leases_ask_voter(struct cluster *, unsigned voter);
 /* Returns the voters that need no question in this round, with one bit for each. */
 unsigned leases_rest(const struct cluster *, unsigned round);
 /* Handles the answer of a voter. */
-void leases_hear(struct cluster *, unsigned voter, const struct grant_message *);
+bool leases_hear(struct cluster *, unsigned voter, const struct grant_message *);
 
 /* ---- manifest.c: this node has a standby ---- */
 /* Returns true if this node must not ask for the granule yet, because its standby lacks the data epoch. */

@@ -387,6 +387,8 @@ bool voter_renew(struct voter_state *s, uint64_t asker, uint64_t marks, int64_t 
     look_at_clock(s, now);
     note_renewal(s, asker, now);
     for (unsigned g = 0; g < s->granules; g++) {
+        if (g + 16 < s->granules)
+            __builtin_prefetch(&s->entries[g + 16].holder);
         if (!is_renewed(s, &s->entries[g], asker))
             continue;
         if (!voter_is_synced(s, g))

@@ -80,7 +80,7 @@ static void find_vouches(const struct cluster *c, int64_t until_us[VOTERS_MAX])
     FOR_EACH_ACTIVE (c, g) {
         const struct serving_lease *lease = &c->granules[g].lease;
 
-        if (!lease_has_items(lease) || lease_is_takeover(lease)) /* a pending claim is not in the manifest */
+        if (!lease_has_own_items(lease)) /* a pending claim is not in the manifest */
             continue;
         for (unsigned s = 0; s < l->terms.voters; s++) {
             int64_t end_us = lease->answers[s].vouches ? lease->answers[s].asked_us + l->terms.span_us : 0;

@@ -122,12 +122,14 @@ static void a_calm_node_looks_only_at_its_own_granules(void **state)
     FOR_EACH_ACTIVE (c, g)
         active++;
     assert_int_equal(active, fleet_share(f, 0));
+    FOR_EACH_CHANGING (c, g)
+        fail_msg("granule %u needs only renewals", g);
     assert_true(cluster_take_changes(c));
     for (unsigned i = 0; i < STEPS; i++) {
         fleet_run(f, f->options.lease_us / STEPS);
         changes += cluster_take_changes(c);
     }
-    assert_in_range(changes, 3, 5); /* its own four rounds, but not those of the others */
+    assert_int_equal(changes, 0); /* renewals do not affect the manifest */
     ends_without_loss(f);
 }
 
