@@ -44,11 +44,6 @@ int64_t cluster_now(const struct cluster *c)
     return c->out.now_us(c->out.ctx);
 }
 
-int64_t cluster_jitter(const struct cluster *c, int64_t us)
-{
-    return us * 3 / 4 + (int64_t)(c->out.random(c->out.ctx) % (uint64_t)(us / 2 + 1));
-}
-
 void cluster_arm(struct cluster *c)
 {
     int64_t at = sooner(sooner(c->member_us, c->publish_us), sooner(spread_next_us(c), claims_next_us(c)));

@@ -28,8 +28,8 @@ struct cluster {
     uint16_t weight; /* the real weight; this node announces it after it has got the table */
     bool started, draining, left;
     int64_t drained_us; /* when cluster_drain() was called */
-    /* For cluster_take_changes(). It is set by granule_activate(), by a round with a changing granule, and by
-     * each request for a view. Code that changes a granule at another time has to set it. */
+    /* For cluster_take_changes(). Set by granule_activate(), by a request for a view, and by a round in which
+     * an active granule is changing. Code that changes a granule at another time has to set it. */
     bool has_changes;
 
     struct cluster_state state;
@@ -50,7 +50,7 @@ struct cluster {
     struct holders *table;
     struct granule *granules;
     uint64_t active[GRANULES_MAX / 64];   /* the set of those that this node wants, serves or transfers */
-    uint64_t changing[GRANULES_MAX / 64]; /* those with more work than renewals; see has_work() in leases.c */
+    uint64_t changing[GRANULES_MAX / 64]; /* those for which it waits, or has more to do than to renew */
     uint32_t gives;                       /* granules that have a recipient */
     /* holder_gossip.c */
     struct rumours *news; /* granules with a new entry */
@@ -116,6 +116,7 @@ static inline unsigned first_in_word(const struct cluster *c, uint64_t word, uin
         prefetch_lines(&c->granules[word * 64 + (unsigned)__builtin_ctzll(ahead)].is_served, 3);
     return (unsigned)word * 64 + (unsigned)__builtin_ctzll(bits);
 }
+
 /* These may miss a granule that is added during the loop. Do not leave them with `break`. */
 #define FOR_EACH_IN(c, bits_of_word, g)                                                                      \
     for (uint64_t word = 0, bits; word * 64 < granules_of(c) && (bits = (bits_of_word), true); word++)       \
@@ -128,7 +129,6 @@ static inline unsigned first_in_word(const struct cluster *c, uint64_t word, uin
 
 /* ---- cluster.c ---- */
 int64_t cluster_now(const struct cluster *);
-int64_t cluster_jitter(const struct cluster *, int64_t us);
 void cluster_arm(struct cluster *);
 /* Requests a new view at once. If there are several reasons, the first one is reported. */
 void cluster_changed(struct cluster *, enum cluster_cause, const struct node_id *about);

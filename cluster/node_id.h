@@ -8,6 +8,8 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "protocol/bytes.h"
+
 enum { NODE_ID_BYTES = 20, NODE_ID_TEXT = 2 * NODE_ID_BYTES };
 
 struct node_id {
@@ -28,11 +30,7 @@ static inline bool node_id_equals(const struct node_id *a, const struct node_id 
 /* Returns the first 8 bytes as a number. These numbers have the same order as the ids. */
 static inline uint64_t node_id_mark(const struct node_id *id)
 {
-    uint64_t mark = 0;
-
-    for (int i = 0; i < 8; i++)
-        mark = mark << 8 | id->bytes[i];
-    return mark;
+    return big_endian_get(id->bytes, 8);
 }
 
 /* Writes NODE_ID_TEXT digits without a terminating NUL. */

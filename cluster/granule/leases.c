@@ -339,7 +339,7 @@ static void review_answers(struct cluster *c, unsigned g, int64_t now)
         leases_begin_empty(c, g);
     } else if (advice == SERVING_LEASE_RELEASE) {
         granule->released = serving_lease_release(&granule->lease);
-        granule->backoff_us = now + cluster_jitter(c, c->options.lease_us / 2);
+        granule->backoff_us = now + member_jitter(c->members, c->options.lease_us / 2);
     }
 }
 
@@ -543,7 +543,7 @@ void leases_check(const struct cluster *c)
         voter_check(&c->leases->voter);
     vouches_check(c);
     for (unsigned g = 0; leases_are_used(c) && g < granules_of(c); g++) {
-        if (g + 6 < granules_of(c))
+        if (g + 6 < granules_of(c)) /* from the first field of has_work(); if active, with the whole lease */
             prefetch_lines(&c->granules[g + 6].failover.stale_donor.boots,
                            granule_set_has(c->active, g + 6) ? 9 : 3);
         if (granule_set_has(c->active, g))

@@ -67,11 +67,10 @@ static bool has_turn(struct cluster *c, unsigned g, enum turn turn)
 
     if (!lease_has_items(lease) && wait_for_late_holder(c, g))
         return false;
-    if (turn == TURN_ALL || lease_runs(lease) || c->granules[g].lease.state == LEASE_ASKS_WITH_FILE)
+    if (turn == TURN_ALL || lease_runs(lease) || lease->state == LEASE_ASKS_WITH_FILE)
         return true;
-    if (lease_is_takeover(lease) &&
-        !c->granules[g].failover.claim.is_transfer) /* also if the holder is back */
-        return turn >= TURN_STANDBYS;
+    if (lease_is_takeover(lease) && !c->granules[g].failover.claim.is_transfer)
+        return turn >= TURN_STANDBYS; /* also if the holder is back */
     return cluster_life(c, &holders_at(c->table, g)->holder) != HOLDER_DEAD && turn >= TURN_HOLDERS;
 }
 

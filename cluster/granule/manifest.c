@@ -111,17 +111,17 @@ static bool may_raise_epochs(const struct cluster *c)
 {
     const struct leases *l = c->leases;
     uint32_t alive = 0;
-    unsigned g = 0;
 
     for (unsigned s = 0; s < l->record.count; s++) {
         const struct record *r = leases_who_has(c, s);
 
         alive |= (uint32_t)(r != NULL && r->state == MEMBER_ALIVE) << s;
     }
-    while (g < granules_of(c) && !lease_runs(&c->granules[g].lease))
-        g++;
-    return g == granules_of(c) || (cluster_heard_voters_since(c, l->raise_us) &&
-                                   (!c->draining || voters_are_enough(&l->terms.sets, alive)));
+    FOR_EACH_ACTIVE (c, g)
+        if (lease_runs(&c->granules[g].lease))
+            return cluster_heard_voters_since(c, l->raise_us) &&
+                   (!c->draining || voters_are_enough(&l->terms.sets, alive));
+    return true;
 }
 
 /* The voters grant a transferred granule without waiting. So all that this node has promised under its
@@ -200,7 +200,7 @@ bool fence_is_deferred(const struct cluster *c)
 bool manifest_must_outbid(struct cluster *c, unsigned g, int64_t now)
 {
     struct leases *l = c->leases;
-    bool is_outbid = serving_lease_advice(&l->terms, &c->granules[g].lease, now) == SERVING_LEASE_RAISE_EPOCH;
+    bool is_outbid = serving_lease_is_outbid(&l->terms, &c->granules[g].lease, now);
     struct failover *failover = &c->granules[g].failover;
 
     if (!l->needs_replica || !standbys_exist(c))
@@ -216,7 +216,7 @@ bool cluster_has_raised_epochs(const struct cluster *c)
 {
     if (leases_are_used(c) && c->leases->must_raise_epochs)
         return false;
-    for (unsigned g = 0; leases_are_used(c) && g < granules_of(c); g++)
+    FOR_EACH_ACTIVE (c, g)
         if (lease_runs(&c->granules[g].lease) && !leases_vouched(c, g))
             return false;
     return true;

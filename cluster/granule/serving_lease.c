@@ -137,8 +137,7 @@ static void ask_for(struct serving_lease *lease, enum granule_state state, struc
     serving_lease_enter(lease, state);
     lease->data_epoch = data_epoch;
     rise(&lease->highest, &data_epoch);
-    if (state == LEASE_ASKS_WITH_ITEMS ||
-        state == LEASE_ASKS_WITH_FILE) /* a failed takeover does not count */
+    if (lease_has_own_items(lease)) /* a failed takeover does not count */
         rise(&lease->had, &data_epoch);
 }
 
@@ -333,11 +332,10 @@ bool serving_lease_renewed(const struct serving_lease_terms *terms, struct servi
 bool serving_lease_is_outbid(const struct serving_lease_terms *terms, const struct serving_lease *lease,
                              int64_t now)
 {
-    unsigned v = 0;
-
-    while (v < terms->voters && lease->answers[v].said != SAID_PASSED)
-        v++;
-    return v < terms->voters && may_vouch(terms, voters_who(terms, lease, VOUCHES, now));
+    for (unsigned v = 0; v < terms->voters; v++)
+        if (lease->answers[v].said == SAID_PASSED)
+            return may_vouch(terms, voters_who(terms, lease, VOUCHES, now));
+    return false;
 }
 
 /* A voter will never vouch if it has granted the granule to another node, or if it has granted it to this
@@ -380,14 +378,12 @@ enum serving_lease_advice serving_lease_advice(const struct serving_lease_terms 
     int64_t waited = lease->since_us > 0 ? now - lease->since_us : 0;
     unsigned passed = 0, held = 0;
 
-    if (lease->state == LEASE_IDLE)
+    if (lease->state == LEASE_IDLE || lease_runs(lease))
         return SERVING_LEASE_GO_ON;
     for (unsigned v = 0; v < terms->voters; v++) {
         passed += lease->answers[v].said == SAID_PASSED;
         held += lease->answers[v].said == SAID_HELD;
     }
-    if (lease_runs(lease))
-        return serving_lease_is_outbid(terms, lease, now) ? SERVING_LEASE_RAISE_EPOCH : SERVING_LEASE_GO_ON;
     if (lease_has_items(lease) ? serving_lease_is_hopeless(terms, lease) : passed > 0)
         return SERVING_LEASE_BEGIN;
     /* The voters that can vouch for a replica wait until the dead holder's lease has expired. One that has

@@ -166,8 +166,6 @@ bool serving_lease_renewed(const struct serving_lease_terms *, struct serving_le
 
 enum serving_lease_advice {
     SERVING_LEASE_GO_ON,
-    /* Call serving_lease_raise_epoch(): the lease continues, but some voter will never grant this epoch. */
-    SERVING_LEASE_RAISE_EPOCH,
     /* Call serving_lease_begin(): too few voters will ever grant this data epoch or vouch for it. */
     SERVING_LEASE_BEGIN,
     /* Call serving_lease_release(), and ask again later: other nodes may have as many grants, and wait for

@@ -218,7 +218,7 @@ void spread_message(struct cluster *c, const struct message_sender *from, uint64
 void spread_news(struct cluster *c, unsigned granule)
 {
     int64_t now = cluster_now(c), soon = c->spread_us + NEWS_PERIOD_US;
-    int64_t hurry = now + cluster_jitter(c, c->options.membership.exchange_period_us / HURRY);
+    int64_t hurry = now + member_jitter(c->members, c->options.membership.exchange_period_us / HURRY);
 
     c->digest_us = sooner(c->digest_us, hurry);
     c->quiet_us = now + QUIET_US;
@@ -394,8 +394,8 @@ static void digest_decide(struct cluster *c, int64_t now)
 
     if (now < c->digest_us)
         return;
-    c->digest_us =
-        now + cluster_jitter(c, c->left ? MEMBER_FOLLOW_US : c->options.membership.exchange_period_us);
+    c->digest_us = now + member_jitter(c->members,
+                                       c->left ? MEMBER_FOLLOW_US : c->options.membership.exchange_period_us);
     if (!c->learned || !cluster_settled(c) || (all = others(c, &count)) == NULL)
         return;
     if (count > 0)
@@ -416,7 +416,7 @@ static void digest_decide(struct cluster *c, int64_t now)
  * compared soon. */
 void spread_returned(struct cluster *c, const struct node_id *who)
 {
-    int64_t soon = cluster_now(c) + cluster_jitter(c, RETURNED_US);
+    int64_t soon = cluster_now(c) + member_jitter(c->members, RETURNED_US);
 
     c->returned = *who;
     c->returned_known = true;
@@ -443,7 +443,7 @@ void spread_start(struct cluster *c)
     int64_t now = cluster_now(c);
 
     c->ask_us = now;
-    c->digest_us = now + cluster_jitter(c, c->options.membership.exchange_period_us);
+    c->digest_us = now + member_jitter(c->members, c->options.membership.exchange_period_us);
 }
 
 void spread_decide(struct cluster *c, int64_t now)

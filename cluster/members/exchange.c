@@ -42,8 +42,7 @@ static struct gossip_session *session_new(struct membership *m, uint64_t stream,
         m->session_number = 1; /* 0 marks members that were never part of an exchange */
     *s = (struct gossip_session){.stream = stream, .kind = kind, .number = m->session_number};
     s->until_us = member_now(m) + (kind == SESSION_PROBE ? PROBE_LIFE_US : SESSION_LIFE_US);
-    if (s->until_us < m->session_us)
-        m->session_us = s->until_us;
+    m->session_us = sooner(m->session_us, s->until_us);
     return s;
 }
 

@@ -408,8 +408,7 @@ void membership_leave(struct membership *m)
         return;
     m->leaving = true;
     self.state = MEMBER_LEFT;
-    roster_set(m->roster, SELF, &self);
-    records_announce(m);
+    records_announce(m, self);
     m->gossip_us = member_now(m);
     m->exchange_us = m->gossip_us + MEMBER_FOLLOW_US;
     member_arm(m);
@@ -437,8 +436,7 @@ void membership_set_weight(struct membership *m, uint16_t weight)
     if (self.weight == weight)
         return;
     self.weight = weight;
-    roster_set(m->roster, SELF, &self);
-    records_announce(m);
+    records_announce(m, self);
     member_arm(m);
 }
 

@@ -170,6 +170,8 @@ const struct record *membership_own_record(const struct membership *);
 struct voter_advert *membership_advert(const struct membership *, const struct node_id *);
 /* Returns the number of members that are alive or suspect. It includes this node, unless it has left. */
 uint32_t membership_live(const struct membership *);
+/* Returns a random time between 3/4 and 5/4 of `us`, so that the nodes do not all act at the same moment. */
+int64_t member_jitter(const struct membership *, int64_t us);
 unsigned membership_health(const struct membership *); /* 0: all is well (health.h) */
 const struct membership_counters *membership_counters(const struct membership *);
 /* Ends the process if the data is inconsistent. For tests. */

@@ -105,8 +105,6 @@ struct membership {
 /* ---- member.c: time, random numbers, packets ---- */
 int64_t member_now(const struct membership *);
 uint64_t member_random(const struct membership *);
-/* Returns a random time between 3/4 and 5/4 of `us`, so that the nodes do not all act at the same moment. */
-int64_t member_jitter(const struct membership *, int64_t us);
 /* Returns a random member that is alive, not suspect and not `but`. Returns NO_MEMBER if it found none. */
 uint32_t member_pick(const struct membership *, uint32_t but);
 bool member_put_record(struct membership *, struct packet *, uint32_t member);
@@ -126,8 +124,8 @@ unsigned records_told(struct membership *, const struct record *told, const stru
                       bool exchanged, const struct node_id *by_whom);
 /* Call this when this node itself suspects a member. */
 void records_accuse(struct membership *, uint32_t member, bool hard);
-/* The record of this node has changed: raises the incarnation and sends it. */
-void records_announce(struct membership *);
+/* Stores the new record of this node with a higher incarnation, and sends it. */
+void records_announce(struct membership *, struct record self);
 void records_spread(struct membership *, uint32_t member);
 bool records_remove(struct membership *, uint32_t member);
 /* Called once in each period: repeats suspicions that only this node has. */

@@ -64,7 +64,6 @@ static uint8_t *put_services(uint8_t *to, const struct services *s)
 
 static uint8_t *put_record(uint8_t *to, const struct record *r, const struct accusation *a)
 {
-
     to = mempcpy(to, r->id.bytes, sizeof r->id.bytes);
     to = big_endian_put(to, r->incarnation, 8);
     *to++ = r->state;
@@ -199,8 +198,7 @@ static void take_text(struct reader *r, char *text, size_t max, const char *mark
         r->bad = true;
         return;
     }
-    memcpy(text, r->in.data, len);
-    r->in = (struct slice){r->in.data + len, r->in.len - len};
+    memcpy(text, take(r, len), len);
     r->bad = !text_valid(text, max, marks) || strlen(text) != len;
 }
 

@@ -243,8 +243,7 @@ static void relays_decide(struct membership *m, int64_t now)
             continue;
         }
         next = r->nack_us < r->until_us ? r->nack_us : r->until_us;
-        if (next < m->relay_us)
-            m->relay_us = next;
+        m->relay_us = sooner(m->relay_us, next);
     }
 }
 
@@ -409,8 +408,7 @@ void probe_asked(struct membership *m, const struct message_sender *from, const 
                         .asker_seq = asked->seq};
     r->nack_us = now + answer_span(m);
     r->until_us = now + 2 * m->options.probe_period_us;
-    if (r->nack_us < m->relay_us)
-        m->relay_us = r->nack_us;
+    m->relay_us = sooner(m->relay_us, r->nack_us);
     ping(m, roster_find(m->roster, &asked->target), &asked->target, &asked->address, r->seq);
 }
 

@@ -38,11 +38,17 @@ static bool is_hard(const struct membership *m, const struct accusation *by)
     return hard_accusers(by) >= (roster_live(m->roster) > 1 ? 2 : 1);
 }
 
+static int64_t shortest_suspicion_us(const struct membership *m)
+{
+    return suspicion_min_us(m->options.suspicion_mult, roster_live(m->roster) + 1,
+                            m->options.probe_period_us);
+}
+
 /* Sets how long a suspect has to object. The more nodes accuse it, the shorter is this time. */
 static void suspicion_time(struct membership *m, struct suspicion *s)
 {
     const struct membership_options *o = &m->options;
-    int64_t least = suspicion_min_us(o->suspicion_mult, roster_live(m->roster) + 1, o->probe_period_us);
+    int64_t least = shortest_suspicion_us(m);
     int64_t span = suspicion_span_us(least, least * o->suspicion_max_mult, s->by.count - 1U, s->wanted);
     int64_t hard = 3 * (m->rtt_us + 4 * m->rtt_deviation_us);
 
@@ -51,8 +57,7 @@ static void suspicion_time(struct membership *m, struct suspicion *s)
         span = span < hard ? span : hard;
     }
     s->until_us = s->since_us + span;
-    if (s->until_us < m->suspicion_us)
-        m->suspicion_us = s->until_us;
+    m->suspicion_us = sooner(m->suspicion_us, s->until_us);
 }
 
 /* Adds the nodes that suspect the member. Returns true if this is news. */
@@ -116,13 +121,10 @@ static void suspicion_end(struct membership *m, uint32_t at)
 
 void records_slept(struct membership *m, int64_t gap_us)
 {
-    const struct membership_options *o = &m->options;
-
     /* This node was paused for so long that the others have declared it dead by now, even if it never
      * receives this news. */
-    if (gap_us > suspicion_min_us(o->suspicion_mult, roster_live(m->roster) + 1, o->probe_period_us)) {
+    if (gap_us > shortest_suspicion_us(m))
         records_flapped(m);
-    }
     m->suspicion_us = NEVER_US;
     for (size_t i = 0; i < m->suspicion_count; i++) {
         m->suspicions[i].since_us += gap_us;
@@ -132,10 +134,8 @@ void records_slept(struct membership *m, int64_t gap_us)
 
 /* ---- this node itself ------------------------------------------------- */
 
-void records_announce(struct membership *m)
+void records_announce(struct membership *m, struct record self)
 {
-    struct record self = roster_at(m->roster, SELF)->record;
-
     self.incarnation++;
     roster_set(m->roster, SELF, &self);
     records_spread(m, SELF);
@@ -169,8 +169,7 @@ void records_flapped(struct membership *m)
 
     /* A node cannot die twice in so short a time. This is the same event: the node has noticed its pause,
      * and other nodes have reported it, too. */
-    if (now - m->flaps[0] <
-        suspicion_min_us(o->suspicion_mult, roster_live(m->roster) + 1, o->probe_period_us))
+    if (now - m->flaps[0] < shortest_suspicion_us(m))
         return;
     if (now - m->flaps[0] > o->probation_max_us && now > m->probation_until_us)
         m->probation_level = 0;
@@ -189,8 +188,7 @@ void records_flapped(struct membership *m)
         span *= 2;
     m->probation_until_us = now + (span < o->probation_max_us ? span : o->probation_max_us);
     self.probation = (uint8_t)m->probation_level;
-    roster_set(m->roster, SELF, &self);
-    records_announce(m);
+    records_announce(m, self);
     tell(m, MEMBER_UPDATED, &roster_at(m->roster, SELF)->record);
 }
 
@@ -226,11 +224,10 @@ static unsigned told_of_self(struct membership *m, const struct record *told)
         m->counters.conflicts++;
         tell(m, MEMBER_CONFLICT, told);
         self.incarnation = told->incarnation;
-        roster_set(m->roster, SELF, &self);
     }
     if (told->state != MEMBER_ALIVE)
         m->counters.refutations++;
-    records_announce(m);
+    records_announce(m, self);
     return 1;
 }
 
@@ -239,14 +236,6 @@ static unsigned told_of_self(struct membership *m, const struct record *told)
 static bool is_other_process(const struct record *was, const struct record *is)
 {
     return was->incarnation >> 16 != is->incarnation >> 16;
-}
-
-static int64_t longest_suspicion_us(const struct membership *m)
-{
-    const struct membership_options *o = &m->options;
-
-    return o->suspicion_max_mult *
-           suspicion_min_us(o->suspicion_mult, roster_live(m->roster) + 1, o->probe_period_us);
 }
 
 /* Changes the state of a member, and spreads the news. */
@@ -260,7 +249,7 @@ static void enter_state(struct membership *m, uint32_t member, const struct reco
     if (is_other_process(&one->record, record))
         one->unreliable_until_us = 0;
     else if (one->record.state != MEMBER_ALIVE && record->state == MEMBER_ALIVE)
-        one->unreliable_until_us = member_now(m) + longest_suspicion_us(m);
+        one->unreliable_until_us = member_now(m) + m->options.suspicion_max_mult * shortest_suspicion_us(m);
     if (one->record.state != record->state)
         one->changed_us = member_now(m);
     roster_set(m->roster, member, record);
@@ -481,8 +470,7 @@ void records_decide(struct membership *m, int64_t now)
         (now >= m->probation_until_us || half_are_on_probation(m, 0))) {
         self = roster_at(m->roster, SELF)->record;
         self.probation = 0;
-        roster_set(m->roster, SELF, &self);
-        records_announce(m);
+        records_announce(m, self);
         tell(m, MEMBER_UPDATED, &roster_at(m->roster, SELF)->record);
     }
 }

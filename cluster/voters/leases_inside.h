@@ -115,7 +115,7 @@ struct leases {
     /* Time of the next round of questions; end of the first lease that expires. */
     int64_t round_us, end_us;
     unsigned rounds; /* number of rounds so far */
-    /* Until when each voter vouches for the whole manifest. Each answer and each change outdates this. */
+    /* Until when each voter vouches for the whole manifest. Most answers and all changes outdate this. */
     int64_t vouches_until_us[VOTERS_MAX];
     bool knows_vouches;
 };

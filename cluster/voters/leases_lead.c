@@ -101,26 +101,19 @@ void leases_forgot(struct cluster *c, const struct record *gone)
 
 /* ---- the best new voter --------------------------------------------------------- */
 
-struct wish {
-    struct voter voter[VOTERS_MAX];
-    unsigned count;
-};
+static const struct voters_record nobody;
 
-static void add(struct wish *w, const struct node_id *id, const struct address *at)
+static void add(struct voters_record *w, const struct node_id *id, const struct address *at)
 {
     w->voter[w->count++] = (struct voter){.id = *id, .at = *at, .sets = VOTER_NOW};
 }
 
-static bool has(const struct wish *w, const struct node_id *id)
+static bool has(const struct voters_record *w, const struct node_id *id)
 {
-    unsigned i = 0;
-
-    while (i < w->count && !node_id_equals(&w->voter[i].id, id))
-        i++;
-    return i < w->count;
+    return voters_find(w, id) < w->count;
 }
 
-static unsigned count_in_zone(const struct cluster *c, const struct wish *w, const char *zone)
+static unsigned count_in_zone(const struct cluster *c, const struct voters_record *w, const char *zone)
 {
     unsigned count = 0;
 
@@ -134,7 +127,7 @@ static unsigned count_in_zone(const struct cluster *c, const struct wish *w, con
 
 /* One of the first seeds is best, because those without a vote can begin a second cluster if they lose their
  * state files. Next comes the zone with the fewest voters. A node without a zone may be in any of them. */
-static unsigned points_of(const struct cluster *c, const struct record *r, const struct wish *w)
+static unsigned points_of(const struct cluster *c, const struct record *r, const struct voters_record *w)
 {
     unsigned points = r->zone[0] != '\0' ? w->count - count_in_zone(c, w, r->zone) : 0;
 
@@ -142,7 +135,8 @@ static unsigned points_of(const struct cluster *c, const struct record *r, const
 }
 
 /* Returns the best node that is ready, and neither in `w` nor in `but`. Returns NULL if there is none. */
-static const struct record *best_for(const struct cluster *c, const struct wish *w, const struct wish *but)
+static const struct record *best_for(const struct cluster *c, const struct voters_record *w,
+                                     const struct voters_record *but)
 {
     const struct record *best = NULL;
     unsigned best_points = 0, points;
@@ -163,7 +157,8 @@ static const struct record *best_for(const struct cluster *c, const struct wish 
 }
 
 /* Adds ready nodes until there are `size` voters, if possible. */
-static void add_ready(const struct cluster *c, struct wish *w, unsigned size, const struct wish *but)
+static void add_ready(const struct cluster *c, struct voters_record *w, unsigned size,
+                      const struct voters_record *but)
 {
     const struct record *r;
 
@@ -174,7 +169,7 @@ static void add_ready(const struct cluster *c, struct wish *w, unsigned size, co
 /* ---- zones ---------------------------------------------------------------------- */
 
 /* Returns the zone that has a majority of these voters, or NULL. */
-static const char *majority_zone(const struct cluster *c, const struct wish *w)
+static const char *majority_zone(const struct cluster *c, const struct voters_record *w)
 {
     for (unsigned i = 0; i < w->count; i++) {
         const struct record *r = membership_find(c->members, &w->voter[i].id, NULL);
@@ -186,7 +181,7 @@ static const char *majority_zone(const struct cluster *c, const struct wish *w)
 }
 
 /* Lists the present voters. Returns false if one is missing. */
-static bool list_voters(const struct cluster *c, struct wish *w)
+static bool list_voters(const struct cluster *c, struct voters_record *w)
 {
     const struct record *r;
 
@@ -199,7 +194,7 @@ static bool list_voters(const struct cluster *c, struct wish *w)
 /* Returns true if so many living nodes can be chosen that no zone has a majority of them. */
 static bool zones_suffice(const struct cluster *c, unsigned size)
 {
-    struct wish w = {.count = 0};
+    struct voters_record w = {.count = 0};
 
     FOR_EACH_MEMBER (r, c->members)
         if (w.count < size && r->state <= MEMBER_SUSPECT && r->zone[0] != '\0' &&
@@ -211,7 +206,7 @@ static bool zones_suffice(const struct cluster *c, unsigned size)
 unsigned leading_crowded_zone(const struct cluster *c, char name[ZONE_MAX + 1])
 {
     const char *zone;
-    struct wish w;
+    struct voters_record w;
 
     if ((voters_are_joint(&c->leases->record) && !voters_only_get_ids(&c->leases->record)) ||
         !list_voters(c, &w) || (zone = majority_zone(c, &w)) == NULL || !zones_suffice(c, w.count))
@@ -222,7 +217,7 @@ unsigned leading_crowded_zone(const struct cluster *c, char name[ZONE_MAX + 1])
 
 /* ---- the best set of voters ------------------------------------------------------- */
 
-static bool are_first_seeds(const struct cluster *c, const struct wish *w)
+static bool are_first_seeds(const struct cluster *c, const struct voters_record *w)
 {
     unsigned i = 0;
 
@@ -232,9 +227,8 @@ static bool are_first_seeds(const struct cluster *c, const struct wish *w)
 }
 
 /* Rule 4. `w` has the single voter. */
-static bool grows(struct cluster *c, struct wish *w)
+static bool grows(struct cluster *c, struct voters_record *w)
 {
-    static const struct wish nobody;
     int64_t *many_us = &c->leases->leading.many_us, now = cluster_now(c);
 
     add_ready(c, w, c->options.voter_count == 5 ? 5 : 3, &nobody);
@@ -249,10 +243,10 @@ static bool grows(struct cluster *c, struct wish *w)
 }
 
 /* Rule 7. Changes `w` only if it returns true. */
-static bool follows_seeds(const struct cluster *c, const struct voters_record *present, struct wish *w)
+static bool follows_seeds(const struct cluster *c, const struct voters_record *present,
+                          struct voters_record *w)
 {
-    static const struct wish nobody;
-    struct wish seeds = {.count = 0};
+    struct voters_record seeds = {.count = 0};
 
     if (c->options.voter_count == 1 || c->options.voter_count == present->count || !seeds_are_common(c))
         return false;
@@ -264,13 +258,12 @@ static bool follows_seeds(const struct cluster *c, const struct voters_record *p
 }
 
 /* Finds out which voters the cluster should have. Returns false if nothing has to change. */
-static bool wants_others(struct cluster *c, const struct voters_record *present, struct wish *w)
+static bool wants_others(struct cluster *c, const struct voters_record *present, struct voters_record *w)
 {
-    static const struct node_id unknown;
-    struct wish going = {.count = 0};
+    struct voters_record going = {.count = 0};
     unsigned living = 0, stay;
 
-    *w = (struct wish){.count = 0};
+    *w = (struct voters_record){.count = 0};
     for (unsigned s = 0; s < present->count; s++) {
         const struct voter *v = &present->voter[s];
         const struct record *there = leases_who_has(c, s);
@@ -280,7 +273,7 @@ static bool wants_others(struct cluster *c, const struct voters_record *present,
         } else if (there != NULL) {
             add(w, &there->id, &there->address);
             living++;
-        } else if (!node_id_equals(&v->id, &unknown)) { /* in record 0, a missing voter has no id */
+        } else if (!node_id_equals(&v->id, &unknown_voter)) { /* in record 0, a missing voter has no id */
             add(w, &v->id, &v->at);
         }
     }
@@ -299,7 +292,7 @@ static bool wants_others(struct cluster *c, const struct voters_record *present,
     if (w->count == stay)
         return false;
     for (unsigned i = 0; i < going.count && w->count < present->count; i++)
-        if (!node_id_equals(&going.voter[i].id, &unknown))
+        if (!node_id_equals(&going.voter[i].id, &unknown_voter))
             add(w, &going.voter[i].id, &going.voter[i].at);
     w->count -= w->count % 2 == 0; /* an even number would need one more for a majority */
     return true;
@@ -370,18 +363,17 @@ static bool is_leader(const struct cluster *c, const struct voters_record *prese
  */
 static bool name_voters(const struct cluster *c, struct voters_record *present)
 {
-    static const struct node_id unknown;
     struct voter_sets sets = voters_sets(present);
     uint32_t known = 0;
 
     FOR_EACH_MEMBER (r, c->members)
         for (unsigned s = 0; s < present->count; s++)
-            if (node_id_equals(&present->voter[s].id, &unknown) &&
+            if (node_id_equals(&present->voter[s].id, &unknown_voter) &&
                 address_equals(&present->voter[s].at, &r->address) &&
                 voters_find(present, &r->id) == present->count)
                 present->voter[s].id = r->id;
     for (unsigned s = 0; s < present->count; s++)
-        known |= (uint32_t)!node_id_equals(&present->voter[s].id, &unknown) << s;
+        known |= (uint32_t)!node_id_equals(&present->voter[s].id, &unknown_voter) << s;
     return voters_are_enough(&sets, known);
 }
 
@@ -418,7 +410,7 @@ static void look_at_voters(struct cluster *c, int64_t now)
 {
     struct voters_record present = leases_record(c), next;
     struct leading *lead = &c->leases->leading;
-    struct wish w;
+    struct voters_record w;
 
     if (voters_find(&present, &c->self) == present.count)
         return;
@@ -586,7 +578,7 @@ bool leading_hands_over(struct cluster *c)
 {
     struct voters_record present = leases_record(c);
     int64_t waited = cluster_now(c) - c->drained_us;
-    struct wish w;
+    struct voters_record w;
 
     if (voters_find(&present, &c->self) == present.count || membership_live(c->members) <= 1)
         return false;
@@ -626,7 +618,7 @@ void leases_drain(struct cluster *c)
 bool cluster_voters_are_lost(struct cluster *c)
 {
     struct voters_record next = {.count = 0};
-    struct wish w = {.count = 0};
+    struct voters_record w = {.count = 0};
 
     if (!leases_are_used(c) || cluster_hears_voters(c) || c->draining || c->left)
         return false;

@@ -11,8 +11,6 @@
  * are a majority of the first seeds, because these would otherwise have begun a cluster by themselves. */
 #include "cluster/voters/leases_inside.h"
 
-static const struct node_id unknown;
-
 unsigned seeds_find(const struct cluster *c, const struct address *at)
 {
     unsigned seed = 0;
@@ -71,7 +69,8 @@ bool seeds_need_record(const struct cluster *c)
 
 static bool is_voter(const struct cluster *c, const struct node_id *id)
 {
-    return !node_id_equals(id, &unknown) && voters_find(&c->leases->record, id) < c->leases->record.count;
+    return !node_id_equals(id, &unknown_voter) &&
+           voters_find(&c->leases->record, id) < c->leases->record.count;
 }
 
 static const struct record *find_living(const struct cluster *c, const struct node_id *id)
@@ -93,7 +92,7 @@ bool seeds_note_voters(struct cluster *c)
         bool has_moved = voter != NULL && voter != there && c->options.voters[s].port != 0;
 
         if (!is_voter(c, known) || has_moved)
-            id = there != NULL && is_voter(c, &there->id) ? there->id : unknown;
+            id = there != NULL && is_voter(c, &there->id) ? there->id : unknown_voter;
         has_changed |= !node_id_equals(known, &id);
         *known = id;
     }

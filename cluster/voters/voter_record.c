@@ -127,17 +127,15 @@ size_t voters_write(const struct voters_record *r, uint8_t *to)
     return (size_t)(at - to);
 }
 
-static void get(struct slice *from, void *bytes, size_t len)
+static const uint8_t *take(struct slice *from, size_t len)
 {
-    memcpy(bytes, from->data, len);
-    from->data += len;
-    from->len -= len;
+    *from = (struct slice){from->data + len, from->len - len};
+    return (const uint8_t *)from->data - len;
 }
 
 /* Each set has at most VOTER_SET_MAX voters, and no node is in the record twice. */
 bool voters_are_valid(const struct voters_record *r)
 {
-    static const struct node_id unknown;
     struct voter_sets sets = voters_sets(r);
 
     if (r->number == 0)
@@ -148,7 +146,7 @@ bool voters_are_valid(const struct voters_record *r)
 
         if (v->sets == 0 || v->sets > (VOTER_NOW | VOTER_OLD))
             return false;
-        if (node_id_equals(&v->id, &unknown) ? v->sets != VOTER_OLD : voters_find(r, &v->id) != i)
+        if (node_id_equals(&v->id, &unknown_voter) ? v->sets != VOTER_OLD : voters_find(r, &v->id) != i)
             return false;
     }
     return r->number < INT64_MAX && sets.now != 0 && __builtin_popcount(sets.now) <= VOTER_SET_MAX &&
@@ -162,19 +160,17 @@ bool voters_read(struct slice *from, struct voters_record *r)
     *r = (struct voters_record){0};
     if (from->len < sizeof r->number + 1)
         return false;
-    get(from, &r->number, sizeof r->number);
-    get(from, &count, 1);
-    r->number = be64toh(r->number);
+    r->number = big_endian_get(take(from, 8), 8);
+    count = *take(from, 1);
     if (count > VOTERS_MAX || from->len < (size_t)count * VOTER_BYTES)
         return false;
     for (r->count = 0; r->count < count; r->count++) {
         struct voter *v = &r->voter[r->count];
 
-        get(from, &v->sets, 1);
-        get(from, v->id.bytes, NODE_ID_BYTES);
-        get(from, v->at.ip, sizeof v->at.ip);
-        get(from, &v->at.port, sizeof v->at.port);
-        v->at.port = be16toh(v->at.port);
+        v->sets = *take(from, 1);
+        memcpy(v->id.bytes, take(from, NODE_ID_BYTES), NODE_ID_BYTES);
+        memcpy(v->at.ip, take(from, sizeof v->at.ip), sizeof v->at.ip);
+        v->at.port = (uint16_t)big_endian_get(take(from, 2), 2);
     }
     return r->number > 0 && voters_are_valid(r);
 }

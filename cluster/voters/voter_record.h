@@ -31,8 +31,9 @@ bool voters_are_majority(uint32_t set, uint32_t yes);
 bool voters_are_enough(const struct voter_sets *, uint32_t yes);
 
 enum { VOTER_NOW = 1, VOTER_OLD = 2 };
+static const struct node_id unknown_voter;
 struct voter {
-    struct node_id id; /* all zeroes: not known, so no node can vote in this place */
+    struct node_id id; /* no node can vote in the place of an unknown_voter */
     struct address at; /* its last known address; port 0: not known */
     uint8_t sets;      /* VOTER_NOW, VOTER_OLD or both */
 };

@@ -388,14 +388,14 @@ static void items_are_renamed_to_get_past_a_later_data_epoch(void **state)
     hears(&bob, &b, 2);
     hears(&alice, &t, 2);
     assert_int_equal(t.answers[2].said, SAID_PASSED);
-    assert_int_equal(serving_lease_advice(&alice, &t, now), SERVING_LEASE_RAISE_EPOCH);
+    assert_true(serving_lease_is_outbid(&alice, &t, now));
     items_id = t.items_id;
     serving_lease_raise_epoch(&alice, &t);
     assert_int_equal(t.data_epoch.number, 8);
     assert_true(lease_runs(&t) && t.count == 1 && t.items_id == items_id);
     assert_int_equal(serving_lease_vouched(&alice, &t, now), 0);
     /* Do not raise the data epoch again before a majority vouches. */
-    assert_int_equal(serving_lease_advice(&alice, &t, now), SERVING_LEASE_GO_ON);
+    assert_false(serving_lease_is_outbid(&alice, &t, now));
     hears(&alice, &t, 0);
     hears(&alice, &t, 1);
     /* The voters vouch at once, because the items are the same. */
