@@ -119,8 +119,8 @@ static void a_calm_node_looks_only_at_its_own_granules(void **state)
     crash(f, MANY - 1, false);
     calm_down(f);
     fleet_run(f, 10 * FLEET_SECOND);
-    FOR_EACH_ACTIVE (c, g)
-        active++;
+    for (unsigned g = 0; g < granules_of(c); g++)
+        active += granule_set_has(c->active, g);
     assert_int_equal(active, fleet_share(f, 0));
     FOR_EACH_CHANGING (c, g)
         fail_msg("granule %u needs only renewals", g);
@@ -418,8 +418,10 @@ static void a_recipient_waits_for_the_data_epoch_after_a_failed_claim(void **sta
     for (int64_t us = 0; cluster_counters(recipient)->gains == gains; us += 50) {
         assert_true(us < 5 * FLEET_SECOND);
         for (unsigned g = 0; g < GRANULES_MIN; g++) {
-            if (!lease_runs(serving_lease_at(f, 0, g)))
+            if (!lease_runs(serving_lease_at(f, 0, g))) {
+                granule_activate(recipient, g);
                 recipient->granules[g].lease.since_us = 1; /* like failover_review() */
+            }
         }
         fleet_run(f, 50);
     }
