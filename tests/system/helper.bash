@@ -270,6 +270,7 @@ start_cluster()
         if answer_from "${PORTS[i]}" INFO cluster; then echo "$SAID" >&2; fi
         if answer_from "${PORTS[i]}" CLUSTER NODES; then echo "$SAID" >&2; fi
     done
+    (set -x; together "$n") 2>&1 | tail -n 20 | cut -c 1-200 >&2 # shows the condition that fails
     return 1
 }
 
