@@ -143,6 +143,7 @@ static void ask_for(struct serving_lease *lease, enum granule_state state, struc
 
 void serving_lease_begin(const struct serving_lease_terms *terms, struct serving_lease *lease)
 {
+    rise(&lease->highest, &(struct data_epoch){.number = terms->lost_epochs});
     ask_for(lease, LEASE_ASKS_EMPTY,
             (struct data_epoch){.number = lease->highest.number + 1, .founder = terms->self});
 }

@@ -144,6 +144,7 @@ static void set_terms(struct cluster *c)
     l->list = list_of(c, &l->record);
     l->terms.voters = l->record.count;
     l->terms.sets = voters_sets(&l->record);
+    l->terms.lost_epochs = l->record.number / VOTERS_LOST_STEP * VOTERS_LOST_STEP;
 }
 
 /* Prepares for the voters of the next record. What this node knows about nodes that stay voters
@@ -175,8 +176,10 @@ static void start_over(struct cluster *c)
 {
     struct leases *l = c->leases;
 
-    for (unsigned g = 0; leases_are_used(c) && g < granules_of(c); g++)
+    for (unsigned g = 0; leases_are_used(c) && g < granules_of(c); g++) {
+        granule_activate(c, g);
         serving_lease_drop(&c->granules[g].lease);
+    }
     l->outage = (struct quorum_outage){0};
     voter_start_over(&l->voter, cluster_now(c));
 }
