@@ -69,6 +69,8 @@ def crash_in_recovery(w, voters):
     crash(w, voters[0])
     pause(w, 3, 3, 8)
     if w.random.random() < 0.3:
+        for client in w.bystanders:  # slots will move back, and their keys stay at the donor until they are pulled
+            client.note_homes(voters[1])
         w.start(voters[0])
         pause(w, 2)
     crash(w, voters[1])
