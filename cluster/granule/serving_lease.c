@@ -349,7 +349,7 @@ bool serving_lease_is_hopeless(const struct serving_lease_terms *terms, const st
         vouching |= (uint32_t)(lease->answers[v].said == SAID_NOTHING || lease->answers[v].vouches ||
                                (lease_is_takeover(lease) && lease->answers[v].said == SAID_HELD))
                     << v;
-    return !may_vouch(terms, vouching);
+    return !may_vouch(terms, vouching & ~terms->sets.vacant);
 }
 
 /* A node with its own items waits even if a rival has some grants. A standby or a node without items does

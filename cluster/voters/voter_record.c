@@ -24,6 +24,7 @@ struct voter_sets voters_sets(const struct voters_record *r)
     struct voter_sets sets = {0};
 
     for (unsigned i = 0; i < r->count; i++) {
+        sets.vacant |= r->number > 0 && node_id_equals(&r->voter[i].id, &unknown_voter) ? 1U << i : 0;
         sets.now |= r->voter[i].sets & VOTER_NOW ? 1U << i : 0;
         sets.old |= r->voter[i].sets & VOTER_OLD ? 1U << i : 0;
     }
