@@ -394,25 +394,19 @@ static void look_at_vitals(struct cluster *c, const struct message_sender *from)
 static bool apply(struct cluster *c, const struct message_sender *from, uint64_t stream, struct slice packet)
 {
     struct holder_message message;
+    bool is_valid = true;
 
-    if (grant_message_is(packet)) {
-        if (stream != 0 || !leases_message(c, from, packet)) {
-            c->counters.table_packets_bad++;
-            return false;
-        }
-        cluster_arm(c);
-        return true;
-    }
-    if (!holder_message_read(packet, c->options.rules.granules, &message)) {
-        c->counters.table_packets_bad++;
-        return false;
-    }
-    if (message.type == HOLDER_ENTRIES || message.type == HOLDER_DIGEST)
+    if (grant_message_is(packet))
+        is_valid = stream == 0 && leases_message(c, from, packet);
+    else if (!holder_message_read(packet, c->options.rules.granules, &message))
+        is_valid = false;
+    else if (message.type == HOLDER_ENTRIES || message.type == HOLDER_DIGEST)
         spread_message(c, from, stream, &message);
     else
         claims_message(c, from, &message);
+    c->counters.table_packets_bad += !is_valid;
     cluster_arm(c);
-    return true;
+    return is_valid;
 }
 
 static void on_datagram(void *owner, const struct message_sender *from, struct slice bytes)
@@ -570,9 +564,8 @@ struct cluster *cluster_new(const struct cluster_options *options, const struct 
     c->self = self->id;
     c->weight = self->weight;
     unlearned.weight = 0;
-    c->member_us = c->publish_us = c->alarm_us = NEVER_US;
-    c->news_us = c->session_us = c->digest_us = c->ask_us = c->claim_us = c->given_us = c->retry_us =
-        NEVER_US;
+    c->member_us = c->publish_us = c->alarm_us = c->claim_us = c->given_us = c->retry_us = NEVER_US;
+    c->news_us = c->session_us = c->digest_us = c->ask_us = NEVER_US;
     c->epoch = options->epoch;
     seam = (struct transport){c,
                               member_send_datagram,

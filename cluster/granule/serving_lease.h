@@ -170,8 +170,7 @@ enum serving_lease_advice {
     SERVING_LEASE_GO_ON,
     /* Call serving_lease_begin(): too few voters will ever grant this data epoch or vouch for it. */
     SERVING_LEASE_BEGIN,
-    /* Call serving_lease_release(), and ask again later: other nodes may have as many grants, and wait for
-       ours. */
+    /* Call serving_lease_release(), and ask again later: the vote may be split. */
     SERVING_LEASE_RELEASE
 };
 enum serving_lease_advice serving_lease_advice(const struct serving_lease_terms *,

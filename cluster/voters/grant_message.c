@@ -102,14 +102,12 @@ static bool item_fits(enum grant_message_type type, const struct grant_item *ite
 /* Returns true if the fields before the items are those that this type of message uses. */
 static bool head_fits(const struct grant_message *m)
 {
-    bool lists = m->type == GRANT_RENEW || m->type == GRANT_ASK || m->type == GRANT_OTHERS ||
-                 m->type == GRANT_TAKE_OVER;
+    bool claims = m->type == GRANT_TAKE_OVER || m->type == GRANT_OFFER || m->type == GRANT_WITHDRAW;
+    bool lists = claims || m->type == GRANT_RENEW || m->type == GRANT_ASK || m->type == GRANT_OTHERS;
     bool marks = m->type == GRANT_RENEW || m->type == GRANT_RENEWED;
-    bool items = m->type == GRANT_ASK || m->type == GRANT_FETCH || m->type == GRANT_ANSWERS ||
-                 m->type == GRANT_GIVEN || m->type == GRANT_TAKE_OVER;
+    bool items = claims || m->type == GRANT_ASK || m->type == GRANT_FETCH || m->type == GRANT_ANSWERS ||
+                 m->type == GRANT_GIVEN;
 
-    if (m->type == GRANT_OFFER || m->type == GRANT_WITHDRAW)
-        lists = items = true;
     return (lists || m->list == 0) && (marks || m->marks == 0) && items == (m->count > 0) && m->asker != 0;
 }
 
