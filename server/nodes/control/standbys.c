@@ -147,6 +147,10 @@ void standbys_turn(struct control *c)
     if (c->is_fencing && cluster_has_raised_epochs(c->cluster)) {
         c->is_fencing = false;
         (void)follow_changes(c); /* the next standby must get the new data epochs with its first manifest */
+        /* Without leases, a fence ends without the voters, so the withheld replies must not be sent. If this
+         * node has left, its routes have no granules, and terms_look() has not noticed the lapse. */
+        if (cluster_state(c->cluster)->self == NOBODY)
+            serving_lapsed(&c->server->serving);
         hooks.fenced(c->server);
         terms_look(c);
     }
