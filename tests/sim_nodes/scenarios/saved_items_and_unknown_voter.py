@@ -9,7 +9,8 @@ SETUP = {"nodes": 3, "save_files": True}
 
 def restart_at_once(s, k):
     s.nodes.stop(k)
-    sleep(1)
+    s.until(lambda: s.logged("record=1 complete=0", k))
+    sleep(0.3)
     s.nodes.signal(k, signal.SIGTERM)
     s.until(lambda: k not in s.nodes.running())
     s.start(k)
