@@ -340,7 +340,7 @@ bool serving_lease_is_outbid(const struct serving_lease_terms *terms, const stru
 }
 
 /* A voter will never vouch if it has granted the granule to another node, or if it has granted it to this
- * node without vouching. */
+ * node without vouching. Nor will a vacant place. */
 bool serving_lease_is_hopeless(const struct serving_lease_terms *terms, const struct serving_lease *lease)
 {
     uint32_t vouching = 0;

@@ -41,8 +41,9 @@ struct serving_lease_terms {
     /* When this node got the present record of voters. Answers to questions that were sent until then do not
      * count. */
     int64_t adopted_us;
-    uint64_t
-        lost_epochs; /* no data epoch from before a loss of the voters has a higher number; see rule (4) */
+    /* Above the numbers of all data epochs from before a loss of the voters. New ones must be higher still,
+     * or an earlier holder would refuse their transfer (rule 4). */
+    uint64_t lost_epochs;
 };
 /* Returns how long a node may rely on a grant. */
 int64_t serving_lease_span(int64_t lease_us);
