@@ -39,16 +39,16 @@ static void store_arrival(void *arg)
     struct handover *h = w->server->handover;
     struct key key = store_key_in(w->server->store, a->wire_item->db, a->wire_item->key);
     unsigned granule = routes_granule(w->routes.routes, slot_of_key(a->wire_item->key));
+    bool is_same_transfer = pull_id(w, &key) == a->id;
 
-    if (has_source(h, w->routes.routes, key.db, granule) && pull_id(w, &key) == a->id &&
-        note_arrival(w, &key, a) &&
+    if (has_source(h, w->routes.routes, key.db, granule) && is_same_transfer && note_arrival(w, &key, a) &&
         move_store_item(w, a->wire_item, a->settled, &h->void_source[key.db][granule]))
         counter_add(&w->counters, handover_taken, 1);
     else
         counter_add(&w->counters, handover_lost, 1);
     if (a->wire_item->trip.is_noted &&
-        routes_holder(w->routes.routes, slot_of_key(a->wire_item->key)) != ROUTE_HERE)
-        move_mark_all_uncertain(w->server); /* this node's standby may pull the item */
+        (!is_same_transfer || w->routes.routes->holders[granule] != ROUTE_HERE))
+        move_mark_all_uncertain(w->server); /* this node or its standby may pull the item again */
     journal_end_notes(w->server->journal, w->exec.local);
 }
 
