@@ -30,12 +30,28 @@ class Bystanders(Callers):
             sleep(0.1)
         raise AssertionError("%s fails although the faults are over" % command)
 
-    def note_homes(self, asked):
-        nodes, homes = self.weather.nodes, self.incidents[-1].homes
-        ranges = nodes.holders(asked)
+    def holders(self, asked):
+        """Yields each key with the set of nodes that serve it, as the asked node knows them."""
+        ranges = self.weather.nodes.holders(asked)
         for key in KEYS:
             slot = binascii.crc_hqx(key.encode(), 0) % 16384
-            homes[key].update(k for first, last, k in ranges if first <= slot <= last)
+            yield key, {k for first, last, k in ranges if first <= slot <= last}
+
+    def note_homes(self, asked):
+        for key, holders in self.holders(asked):
+            self.incidents[-1].homes[key] |= holders
+
+    def read_moved_keys(self, donor):
+        """Reads the keys whose slots have left the donor. After a hit, its crash no longer excuses their loss."""
+        incident = self.incidents[-1]
+        for key, holders in self.holders(donor):
+            if donor not in incident.homes[key] or not holders or holders & {donor, *incident.victims}:
+                continue
+            if incident.homes[key] & incident.victims:
+                continue
+            if self.weather.nodes.ask(min(holders), "GET", key, timeout=0.2) != str(len(self.incidents)):
+                return
+            incident.homes[key].remove(donor)
 
     def overwrite(self, k):
         """Tries to give all keys a new value at node K. If that fails, a key may have either value."""

@@ -73,6 +73,8 @@ def crash_in_recovery(w, voters):
             client.note_homes(voters[1])
         w.start(voters[0])
         pause(w, 2)
+        for client in w.bystanders:
+            client.read_moved_keys(voters[1])
     crash(w, voters[1])
 
 
