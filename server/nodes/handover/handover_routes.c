@@ -173,21 +173,20 @@ static bool note_if_here(void *arg, struct slice name)
     return a->granules[g];
 }
 
-static bool is_served(void *routes, struct slice name)
-{
-    return routes_holder(routes, slot_of_key(name)) == ROUTE_HERE;
-}
-
 /* With the option standby, the other items of such a granule may be valid, and a guest may be needed again.
- * So the granule is closed until put_guests_away() has run. */
-static void close_for_guests(struct server *server, const struct routes *before, struct routes *next)
+ * So the granule is closed until put_guests_away() has run. Afterwards, a worker with old routes must not add
+ * a guest: closing the granule again would restart its transfer, and lose the items that are on their way. */
+static void close_for_guests(struct server *server, struct routes *next)
 {
     struct handover *h = server->handover;
+    bool is_home[GRANULES_MAX];
 
-    /* A worker with old routes may have asked for a key of a granule that is already open. Closing it again
-     * would restart its transfer, and lose the items that are on their way. */
-    if (before != NULL)
-        joint_keys_dismiss(server->joint_keys, is_served, (void *)(uintptr_t)before, NULL);
+    for (unsigned g = 0; g < h->granules; g++) {
+        uint16_t holder = next->view->holder[g];
+
+        is_home[g] = holder != NOBODY ? holder == next->self : next->source[g] != NOBODY;
+    }
+    joint_keys_set_home(server->joint_keys, is_home, h->granules);
     joint_keys_dismiss(server->joint_keys, note_if_here, &(struct arriving){next, h->has_guests}, NULL);
     if (memchr(h->has_guests, 1, h->granules) != NULL)
         routes_close(next, h->has_guests);
@@ -216,8 +215,9 @@ void handover_before(struct server *server, const struct routes *before, struct 
     keep_own(h, next);
     close_returning(h, next);
     if (server->notes != NULL)
-        close_for_guests(server, before, next);
+        close_for_guests(server, next);
     for (unsigned g = 0; g < h->granules; g++) {
+        CHECK(!h->has_guests[g] || before == NULL || before->holders[g] != ROUTE_HERE);
         if (next->source[g] == SOURCE_AWAITED && (before == NULL || before->source[g] != SOURCE_AWAITED)) {
             h->awaited_ms[g] = clock_ticks_ms();
             move_mark_all_uncertain(server); /* the donor's standby may still have their items */

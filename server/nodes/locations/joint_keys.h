@@ -217,6 +217,8 @@ bool joint_keys_should_renew(struct joint_keys *joint_keys, const struct node_id
  * for a home without success, scripts that have a choice do not wait for this home before `until`. */
 void joint_keys_open_breaker(struct joint_keys *joint_keys, const struct node_id *home, instant until);
 bool joint_keys_breaker_is_open(struct joint_keys *joint_keys, const struct node_id *home, instant now);
+/* Says of which granules this node is the home. joint_keys_asks() refuses their keys. */
+void joint_keys_set_home(struct joint_keys *joint_keys, const bool *is_home, unsigned granules);
 /* Notes that this node asks the home for a key. Returns false if it already has, or if there is no memory.
  * `routes` is the version of the routes that name this home. */
 bool joint_keys_asks(struct joint_keys *joint_keys, uint8_t db, struct slice name, const struct node_id *home,

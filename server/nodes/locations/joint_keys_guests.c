@@ -196,6 +196,18 @@ static bool may_ask(const struct guest *g, const struct home *h, uint64_t routes
     return g == NULL || g->state == GUEST_NOT || (g->home != h && routes > g->routes);
 }
 
+void joint_keys_set_home(struct joint_keys *j, const bool *is_home, unsigned granules)
+{
+    LOCKED(&j->lock);
+    memcpy(j->is_home, is_home, granules * sizeof *is_home);
+    j->granules = granules;
+}
+
+static bool is_own_key(const struct joint_keys *j, struct slice name)
+{
+    return j->granules > 0 && j->is_home[slot_of_key(name) / (SLOTS / j->granules)];
+}
+
 bool joint_keys_asks(struct joint_keys *j, uint8_t db, struct slice name, const struct node_id *home,
                      uint64_t routes)
 {
@@ -204,7 +216,7 @@ bool joint_keys_asks(struct joint_keys *j, uint8_t db, struct slice name, const 
     struct home *h = home_of(j, home);
     struct guest *g = find_guest(j, db, name);
 
-    if (h != NULL && !j->is_shut && may_ask(g, h, routes) &&
+    if (h != NULL && !j->is_shut && !is_own_key(j, name) && may_ask(g, h, routes) &&
         (g != NULL || (g = new_guest(j, db, name)) != NULL)) {
         g->home = h;
         g->ask = ++j->asks;

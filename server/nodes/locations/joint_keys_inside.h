@@ -99,6 +99,8 @@ struct joint_keys {
     struct joint_keys_host host;
     uint32_t host_generation;
     bool host_serves;
+    bool is_home[GRANULES_MAX]; /* see joint_keys_set_home() */
+    unsigned granules;
     struct home *homes;
     struct guest *guests;
     size_t coming;                  /* number of guests in the state GUEST_COMES */

@@ -41,10 +41,10 @@ static int tear_down(void **state)
     return 0;
 }
 
-/* Replaces the routes by those in which this node holds granule 0, and pulls its items from the donor. */
-static void publish_transfer(void)
+/* Replaces the routes by those in which granule 0 has this holder and source. */
+static void publish(uint16_t holder, uint16_t source)
 {
-    static const uint16_t holders[GRANULES_MIN] = {SELF};
+    uint16_t holders[GRANULES_MIN] = {holder};
     struct view_parts parts = {.rules = {.granules = GRANULES_MIN, .headroom = HEADROOM_DEFAULT},
                                .members = members,
                                .member_count = MEMBERS,
@@ -55,24 +55,24 @@ static void publish_transfer(void)
 
     assert_non_null(view);
     assert_non_null(next = routes_new(view, SELF));
-    next->holders[0] = ROUTE_HERE;
-    next->source[0] = DONOR;
+    next->holders[0] = holder == SELF ? ROUTE_HERE : holder;
+    next->source[0] = source;
     handover_before(&server, routes, next);
     routes_unpin(&routes);
     routes = next;
     view_unpin(&view);
 }
 
-static void ask_donor_for_guest(void)
+static bool ask_donor_for_guest(void)
 {
-    assert_true(joint_keys_asks(server.joint_keys, 0, slice_of(key_of_slot_0), &members[DONOR].id, 1));
+    return joint_keys_asks(server.joint_keys, 0, slice_of(key_of_slot_0), &members[DONOR].id, 1);
 }
 
 static void a_guest_keeps_a_new_granule_closed(void **state)
 {
     (void)state;
-    ask_donor_for_guest();
-    publish_transfer();
+    assert_true(ask_donor_for_guest());
+    publish(SELF, DONOR);
     assert_int_equal(routes->holders[0], ROUTE_NOBODY);
     assert_int_equal(server.handover->gained[0], 0);
 }
@@ -80,13 +80,16 @@ static void a_guest_keeps_a_new_granule_closed(void **state)
 static void a_question_by_old_routes_leaves_the_transfer_alone(void **state)
 {
     (void)state;
-    publish_transfer();
-    ask_donor_for_guest();
-    publish_transfer();
+    publish(SELF, DONOR);
+    assert_false(ask_donor_for_guest());
+    publish(NOBODY, DONOR); /* the lease has lapsed */
+    assert_false(ask_donor_for_guest());
+    publish(SELF, DONOR);
     assert_int_equal(routes->holders[0], ROUTE_HERE);
     assert_int_equal(routes->source[0], DONOR);
     assert_int_equal(server.handover->gained[0], 1);
-    assert_int_equal(joint_keys_sizes(server.joint_keys).guests, 0);
+    publish(DONOR, NOBODY);
+    assert_true(ask_donor_for_guest());
 }
 
 int main(void)
