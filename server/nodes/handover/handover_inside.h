@@ -56,8 +56,6 @@ struct handover {
     struct round *rounds;
     uint64_t bytes_ahead; /* how many bytes arrived too early for cluster-handover-rate; only for worker 0 */
     int64_t refilled_ms;
-    /* There were items to pull, so `pulls` may remember keys that were given up. Only for worker 0. */
-    bool gives_up;
     /* For each granule with a source: the database was flushed, so no more of its items are pulled. There is
      * a row for each database, and no table outside of a cluster. Nodes have the default number of granules.
      */

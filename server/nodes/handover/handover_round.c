@@ -347,12 +347,6 @@ void handover_tick(struct worker *w)
         h->bytes_ahead -= (uint64_t)passed * rate / 1000;
     routes_enter(w->server, &w->routes);
     routes = w->routes.routes;
-    if (h->gives_up && (routes == NULL || !routes->pulls)) {
-        pulls_forget(h->pulls);
-        move_forget_fence_counts(w->server);
-        h->gives_up = false;
-    }
-    h->gives_up |= routes != NULL && routes->pulls;
     if (routes != NULL && routes->pulls)
         store_keep_drops(w->server->store, (span){KEEP_DROPS_MS});
     for (struct round *r = h->rounds; routes != NULL && routes->pulls && r != NULL; r = r->next) {
