@@ -288,10 +288,10 @@ void handover_after(struct server *server, const struct routes *before, const st
     if (before == NULL)
         return;
     note_lost(server, before, now);
-    if (before->pulls && !now->pulls) { /* on this thread, so that no new transfer can begin meanwhile */
-        pulls_forget(h->pulls);
+    if (before->pulls && !now->pulls)
         move_forget_fence_counts(server);
-    }
+    if (!now->pulls && routes_are_followed(server)) /* a script with older routes may still pull */
+        pulls_forget(h->pulls);
     for (unsigned g = 0; g < now->view->rules.granules; g++) {
         if (before->holders[g] != ROUTE_HERE || now->holders[g] == ROUTE_HERE)
             continue;
