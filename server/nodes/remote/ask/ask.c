@@ -170,7 +170,7 @@ static void on_done(void *arg, struct call *call, const struct call_answer *answ
     if (has_stalled(call, w->steady))
         wait_budget_charge_at(budget, call->began, w->steady, timeout);
     if (a->waits_there && !a->cut_off && !call_peer_is_suspect(call, answer))
-        a->deadline = after(w->steady, timeout);
+        a->deadline = after(w->steady, a->is_poll ? since(a->deadline, call->began) : timeout);
     if (a->through)
         budget->has_failed_detour = answer->end == CALL_LOST ||
                                     (answer->end == CALL_NOT_MINE && call->silence_ms != 0) ||

@@ -41,6 +41,7 @@ struct ask {
     bool hurried;     /* this node has asked the other one not to wait any longer */
     bool through;     /* it was sent by a detour (link/detour.h) */
     bool with_text;   /* the other node did not know the script, so its text is sent too */
+    bool is_poll;     /* it is sent again and again, so a wait moves the deadline only by its own length */
     uint64_t version;
     instant began;     /* only set by queue.c */
     instant deadline;  /* no node may begin to execute it after this time. It moves if the request waits */

@@ -54,6 +54,7 @@ static void compare(struct exec *x, struct gather *g)
         if (p->state != ASK_ANSWERED || agrees(p, members))
             continue;
         gather_again(p);
+        p->is_poll = true;
         g->again = after(x->steady, pause_of(x));
         g->version = x->worker->routes.routes->version;
     }
