@@ -16,6 +16,8 @@ enum {
     ROUND_TRIPS = 4,
     APPLIED_PER_MS = 20 * 1000, /* bytes; a large collection takes time */
     BEAT_MS = 200,
+    CLOCK_SAMPLES = 4, /* see count_clock_sample() for these two */
+    QUICK_SAMPLE_MS = 100,
     PIECE_BYTES = 256 * 1024, /* are copied for the socket at a time */
     TURN_PIECES = 4,
     BACKLOGS = 4, /* writes wait long before the queue is so long */
@@ -164,6 +166,7 @@ static void on_connected(void *arg, int fd, struct tls_channel *tls)
     to = number_put(to, f->session, 8);
     to = number_put(to, r->self != NOBODY ? routes_boots(&r->view->members[r->self]) : 0, 8);
     out_commit(&f->wire.out, number_put(number_put(to, kept - hidden, 8), start_of(f), 1));
+    expect_answer(f);
 }
 
 /* One attempt is enough, because a connection that breaks again at once shows a real fault. */
@@ -205,7 +208,8 @@ bool feed_begin(struct feed *f, struct worker *w, const struct view_member *stan
                        .standby_node = {standby_node->id, routes_boots(standby_node)},
                        .status = FEED_OVER,
                        .barrier = UINT64_MAX,
-                       .ahead_ms = INT64_MIN};
+                       .ahead_ms = INT64_MIN,
+                       .clock_samples_left = CLOCK_SAMPLES};
     if ((f->reader = journal_subscribe(w->server->journal, &wish)) == NULL)
         return false;
     feed_set_state(f, FEED_SYNCING);
@@ -265,7 +269,8 @@ static void put_piece(struct feed *f, struct worker *w)
 
 static bool may_send(const struct feed *f)
 {
-    return f->is_greeted && f->unsent != NULL && f->unsent->number <= f->barrier;
+    return f->is_greeted && f->clock_samples_left == 0 && f->unsent != NULL &&
+           f->unsent->number <= f->barrier;
 }
 
 void feed_send(struct feed *f, struct worker *w)
@@ -278,6 +283,8 @@ void feed_send(struct feed *f, struct worker *w)
     }
     if (f->failure != NULL || f->wire.loop == NULL)
         return;
+    if (f->is_greeted && f->clock_samples_left > 0 && f->waits_ms == 0)
+        put_head(f, FEED_BEAT, 0, 0);
     for (unsigned i = 0; i < TURN_PIECES; i++) {
         while (may_send(f) && f->wire.out.len < PIECE_BYTES)
             put_piece(f, w);
@@ -309,6 +316,15 @@ static void note_times(struct feed *f, const struct feed_message *m)
         f->round_trip_ms = trip_ms < grown_ms ? trip_ms : grown_ms;
 }
 
+/* If the first answer was delayed, for example by a lost packet, all keys of the full sync would expire that
+ * much too early. So the sync waits for a quick answer, or for the best of a few. */
+static void count_clock_sample(struct feed *f)
+{
+    if (f->clock_samples_left > 0)
+        f->clock_samples_left =
+            clock_ticks_ms() - f->sent_ms < QUICK_SAMPLE_MS ? 0 : f->clock_samples_left - 1;
+}
+
 static void hear(struct feed *f, const struct feed_message *m)
 {
     if (m->kind != FEED_STATUS || m->body.len < FEED_STATUS_BYTES || m->number < f->confirmed ||
@@ -328,6 +344,7 @@ static void hear(struct feed *f, const struct feed_message *m)
     f->lacks = number_get(m->body.data + 2, 8);
     f->waits_ms = f->first != f->unsent || f->unsent_part > 0 || f->is_asked_to_go ? clock_ticks_ms() : 0;
     note_times(f, m);
+    count_clock_sample(f);
 }
 
 /* A refusal confirms nothing. */

@@ -54,7 +54,8 @@ struct feed {
     int64_t ahead_ms; /* the standby's clock of items is at least this far ahead of this node's */
     uint64_t lacks;   /* copies for which the standby had no room */
     bool is_full;
-    unsigned features; /* of the standby: enum feed_feature */
+    unsigned clock_samples_left; /* before the full sync is sent */
+    unsigned features;           /* of the standby: enum feed_feature */
 };
 
 /* Returns false if memory is short. */
