@@ -23,7 +23,11 @@
 #include "server/nodes/remote/gather/everywhere.h"
 #include "server/nodes/remote/gather/gather.h"
 
-enum { LOOK_AGAIN_MS = 20, PAUSE_PART = 4 /* of the time so far */ };
+enum {
+    LOOK_AGAIN_MS = 20,
+    PAUSE_PART = 4,      /* of the time so far */
+    SETTLE_MIN_MS = 250, /* for the last message, even if the command has used up its time */
+};
 
 /* Returns true if the part's reply contains the same members. An error counts as agreement, in any
  * protocol. */
@@ -68,6 +72,8 @@ bool everywhere_settles(struct exec *x, struct gather *g)
     store_settle_drops(x->store, address_of(x->session));
     g->settles = true;
     g->again = (instant){0};
+    if (since(g->deadline, x->steady).ms < SETTLE_MIN_MS)
+        g->deadline = after(x->steady, (span){SETTLE_MIN_MS});
     for (uint32_t i = 0; i < g->parts_len; i++) {
         if (g->parts[i]->state != ASK_ANSWERED)
             continue;
