@@ -92,7 +92,7 @@ def refused_starts(nodes, weather):
     if not weather.failing_syncs:
         return 0
     with open(nodes.log(1)) as log:
-        return log.read().count("the save-file cannot be removed")
+        return log.read().count("it cannot be removed, and would be read again")
 
 
 def bad_exits(nodes, weather):
