@@ -12,7 +12,7 @@
  *    items for it. If several donors use the same room at the same moment, the recipient exceeds its limit.
  * 3. The donor keeps its answer until the recipient has confirmed it (reply_cache.h). If a link breaks, the
  *    recipient repeats the question and gets the same answer. For the callers, that is only an answer that
- *    comes late.
+ *    comes late. The one exception is in hosting_may_repeat().
  * 4. A move ends without its items only if one of the nodes fails, or if they cannot talk for a minute. The
  *    recipient then tells the donor before it confirms later answers, so that a drain can report the loss.
  * 5. An item keeps its rank.

@@ -1,5 +1,6 @@
 /* move_give.c - answers a MOVE, and puts items into the answer; see move.h. */
 #include "server/herd/moves/moving_loads.h"
+#include "server/nodes/handover/joint/hosting.h"
 #include "server/nodes/handover/move_inside.h"
 #include "server/store/eviction/moved.h"
 #include "server/base/lock.h"
@@ -345,13 +346,18 @@ static enum peer_status answer_move(struct worker *w, const struct node_question
                                     const struct move_question *m, struct out *out)
 {
     struct cached_reply_news news;
-    size_t begun = out->len;
+    size_t begun = out->len, pins = out->pins_len;
 
     switch (reply_cache_begin(moves_of(w->server)->reply_cache, m->id, q->began_steady, out, &news)) {
     case CACHED_REPLY_NEW: ship(w, q, m, news.unevictable, out); break;
     case CACHED_REPLY_LATER: return PEER_OVERLOADED;
     case CACHED_REPLY_OVER: put_head(out, MOVE_REFUSED); break;
     case CACHED_REPLY_AGAIN:
+        if (!out->failed && m->kind == PEER_BACK && !hosting_may_repeat(w, m->body, news.began)) {
+            out_cut(out, begun, pins);
+            put_head(out, MOVE_REFUSED); /* the items are retained, so the home can ask anew */
+            break;
+        }
         if (!out->failed && is_before(news.began, q->began_steady))
             number_put(out->data + begun, (uint64_t)since(q->began_steady, news.began).ms, 4);
         journal_see_all(&w->exec); /* the first answer may still wait for the standby */

@@ -55,7 +55,10 @@ static bool hold(struct worker *w, const struct inbound *inbound, const struct p
 {
     uint64_t until = withheld_take_seen(&w->exec);
 
-    if ((until == 0 || is_committed(w, until)) &&
+    /* An answer with items always needs its term: they may seem committed only because that has ended. */
+    if (until == 0 && fence_count == 0)
+        return true;
+    if (is_committed(w, until) &&
         (fence_count == 0 || fence_count == atomic_load(&w->server->fence_count) + 1))
         return true;
     if (!(blocks_asking_node(asked) ? withheld_keep_awaited(inbound->link, mark, pins, until)

@@ -138,13 +138,17 @@ static void give_back(struct worker *w, const struct node_question *q, const str
     }
 }
 
+static bool serves_granule_0(const struct worker *w)
+{
+    return w->routes.routes->holders[0] == ROUTE_HERE && !routes_are_void(w->server, &w->routes);
+}
+
 /* Only the node that serves granule 0 knows what has become of a host. */
 void hosting_give_back(struct worker *w, const struct node_question *q, uint64_t host, struct slice keys,
                        struct out *out)
 {
     struct joint_keys_host here = joint_keys_host(w->server->joint_keys);
-    bool knows = w->routes.routes->holders[0] == ROUTE_HERE && !routes_are_void(w->server, &w->routes) &&
-                 !(host == here.adopted && here.is_adopting);
+    bool knows = serves_granule_0(w) && !(host == here.adopted && here.is_adopting);
     bool is_gone = knows && host != here.own && host != here.adopted;
     struct note asked = {.party = host};
     struct slice name;
@@ -167,6 +171,15 @@ void hosting_give_back(struct worker *w, const struct node_question *q, uint64_t
             give_back(w, q, &key, &asked, out, begun);
         gate_open(w->server->gate, w->index);
     }
+}
+
+bool hosting_may_repeat(struct worker *w, struct slice body, instant answered)
+{
+    struct note asked = {0};
+
+    if (!joint_cut_number(&body, JOINT_PROCESS_BYTES, &asked.party) || !is_host(asked.party))
+        return true;
+    return w->server->serving.lapsed_ms < answered.ms || (serves_granule_0(w) && is_valid(w->server, &asked));
 }
 
 /* ---- orphans ---- */

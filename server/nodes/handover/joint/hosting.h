@@ -30,6 +30,9 @@ void hosting_put_away(struct server *server, struct store_local *local, const st
 /* Answers a BACK that names a host. `keys` is the rest of its body. */
 void hosting_give_back(struct worker *w, const struct node_question *q, uint64_t host, struct slice keys,
                        struct out *out);
+/* Returns false if the earlier answer to this BACK must not be sent again, because this node has lost its
+ * leases since. The standby may then take over without the changes that the answer shows. */
+bool hosting_may_repeat(struct worker *w, struct slice body, instant answered);
 /* Returns true if the home of this key still needs what the joint node has of it, or cannot tell. */
 bool hosting_is_needed(struct worker *w, uint8_t db, struct slice name);
 /* Asks the homes of orphans whether they are needed. Worker 0 calls it regularly, within a batch. */

@@ -151,7 +151,7 @@ static void take_back(struct worker *w, void *arg, const struct call_answer *ans
         enum taken_what what = TAKEN_NONE;
 
         valid = valid && joint_cut_item(w, &bytes, answer, &key, &what, &wire_item);
-        if (gone)
+        if (gone || (is_host(process) && answer->end == CALL_NOT_MINE)) /* see hosting_may_repeat() */
             loads_note_lost(w, &key);
         else if (valid && what <= TAKEN_WIRE_ITEM && joint_keys_awaits(j, db, name, number))
             joint_take_loads(w, q, &key, &wire_item.trip, answer->written);
