@@ -256,14 +256,13 @@ static void close_overdue(struct worker *w)
 {
     enum { LINK_LIMIT_MS = 300 * 1000 };
     int64_t client_limit_ms = (int64_t)option_live(w->exec.options, client_request_timeout) * 1000;
-    struct client_memory *next;
 
-    for (struct client_memory *b = client_memory_first(&w->memories); b != NULL; b = next) {
+    for (struct client_memory *b = client_memory_first(&w->memories); b != NULL;
+         b = client_memory_next(&w->memories)) {
         struct conn *c = conn_of_memory(b);
         int64_t limit_ms = conn_is_link(c) ? LINK_LIMIT_MS : client_limit_ms;
         const char *late = limit_ms > 0 ? conn_overdue(c, w->ticks_ms, limit_ms) : NULL;
 
-        next = client_memory_next(&w->memories, b);
         if (late == NULL) {
             conn_account(c); /* other clients may have released values on which this connection waits */
             conn_retry(c);

@@ -25,6 +25,8 @@ static void mark(struct client_memory_list *list, unsigned class)
 
 static void leave(struct client_memory_list *list, struct client_memory *b)
 {
+    if (list->cursor == b)
+        (void)client_memory_next(list);
     DL_DELETE(list->heads[b->class], b);
     mark(list, b->class);
     *b = (struct client_memory){0};
@@ -73,10 +75,15 @@ static struct client_memory *first_above(struct client_memory_list *list, unsign
 
 struct client_memory *client_memory_first(struct client_memory_list *list)
 {
-    return first_above(list, 0);
+    list->cursor = first_above(list, 0);
+    return client_memory_next(list);
 }
 
-struct client_memory *client_memory_next(struct client_memory_list *list, struct client_memory *b)
+struct client_memory *client_memory_next(struct client_memory_list *list)
 {
-    return b->next != NULL ? b->next : first_above(list, b->class);
+    struct client_memory *b = list->cursor;
+
+    if (b != NULL)
+        list->cursor = b->next != NULL ? b->next : first_above(list, b->class);
+    return b;
 }

@@ -22,17 +22,18 @@ struct client_memory {
 
 struct client_memory_list {
     struct client_memory *heads[CLIENT_MEMORY_CLASSES];
-    _Atomic uint64_t filled; /* bit c is set if class c is not empty */
+    _Atomic uint64_t filled;      /* bit c is set if class c is not empty */
+    struct client_memory *cursor; /* what client_memory_next() returns */
 };
 
 /* Notes that the connection now uses so many bytes. 0 removes it from the list. */
 void client_memory_set(struct client_memory_list *list, struct client_memory *memory, size_t bytes);
 /* Returns a connection of the highest class, or NULL if the list is empty. */
 struct client_memory *client_memory_heaviest(struct client_memory_list *list);
-/* These two iterate over all connections, in no particular order. Get the next one before you change or
- * remove the current one. */
+/* These two iterate over all connections, in no particular order. Any of them may be removed meanwhile,
+ * as a link does with its requests when it closes. One that changes its class may be skipped or repeated. */
 struct client_memory *client_memory_first(struct client_memory_list *list);
-struct client_memory *client_memory_next(struct client_memory_list *list, struct client_memory *memory);
+struct client_memory *client_memory_next(struct client_memory_list *list);
 /* Returns the highest class that is not empty, or 0 if the list is empty. Any thread may call it. */
 unsigned client_memory_class(struct client_memory_list *list);
 

@@ -13,7 +13,7 @@ static unsigned count(struct client_memory_list *list)
 {
     unsigned n = 0;
 
-    for (struct client_memory *b = client_memory_first(list); b != NULL; b = client_memory_next(list, b))
+    for (struct client_memory *b = client_memory_first(list); b != NULL; b = client_memory_next(list))
         n++;
     return n;
 }
@@ -72,11 +72,30 @@ static void the_result_equals_that_of_a_full_search(void **state)
     }
 }
 
+static void a_walk_skips_the_requests_of_a_link_that_it_closes(void **state)
+{
+    struct client_memory_list list = {0};
+    struct client_memory link = {0}, requests[2] = {{0}}, client = {0};
+
+    (void)state;
+    client_memory_set(&list, &link, 1);
+    client_memory_set(&list, &requests[0], 10);
+    client_memory_set(&list, &requests[1], 100);
+    client_memory_set(&list, &client, 1000);
+    assert_ptr_equal(client_memory_first(&list), &link);
+    client_memory_set(&list, &link, 0);
+    client_memory_set(&list, &requests[0], 0);
+    client_memory_set(&list, &requests[1], 0);
+    assert_ptr_equal(client_memory_next(&list), &client);
+    assert_null(client_memory_next(&list));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_client_that_uses_most_memory_is_found),
         cmocka_unit_test(the_result_equals_that_of_a_full_search),
+        cmocka_unit_test(a_walk_skips_the_requests_of_a_link_that_it_closes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
