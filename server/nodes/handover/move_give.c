@@ -355,7 +355,7 @@ static enum peer_status answer_move(struct worker *w, const struct node_question
     case CACHED_REPLY_AGAIN:
         if (!out->failed && m->kind == PEER_BACK && !hosting_may_repeat(w, m->body, news.began)) {
             out_cut(out, begun, pins);
-            put_head(out, MOVE_REFUSED); /* the items are retained, so the home can ask anew */
+            put_head(out, MOVE_REFUSED); /* the items are retained, so the home can ask again */
             break;
         }
         if (!out->failed && is_before(news.began, q->began_steady))
