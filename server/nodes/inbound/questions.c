@@ -55,7 +55,7 @@ static bool hold(struct worker *w, const struct inbound *inbound, const struct p
 {
     uint64_t until = withheld_take_seen(&w->exec);
 
-    /* An answer with items always needs its term: they may seem committed only because that has ended. */
+    /* A MOVE always checks the term below, because after a lapse, uncommitted items count as committed. */
     if (until == 0 && fence_count == 0)
         return true;
     if (is_committed(w, until) &&

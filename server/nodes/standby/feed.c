@@ -166,7 +166,7 @@ static void on_connected(void *arg, int fd, struct tls_channel *tls)
     to = number_put(to, f->session, 8);
     to = number_put(to, r->self != NOBODY ? routes_boots(&r->view->members[r->self]) : 0, 8);
     out_commit(&f->wire.out, number_put(number_put(to, kept - hidden, 8), start_of(f), 1));
-    expect_answer(f);
+    expect_answer(f); /* the first clock sample must not include the handshake */
 }
 
 /* One attempt is enough, because a connection that breaks again at once shows a real fault. */
