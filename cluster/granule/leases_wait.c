@@ -55,23 +55,29 @@ void wait_note_quorum(struct cluster *c, int64_t now)
         l->voter.no_quorum_us = now;
 }
 
-/* Returns true if some voters do not answer, but each of them is just being replaced and is no member any
- * more, for example after `corral forget`. */
-static bool absent_voters_are_gone(const struct cluster *c)
+/* A node without its state file returns with a new id. Returns that node, or NULL. */
+static const struct record *successor_of(const struct cluster *c, const struct record *dead)
+{
+    FOR_EACH_MEMBER (r, c->members)
+        if (dead->state == MEMBER_DEAD && r->state == MEMBER_ALIVE &&
+            address_equals(&r->address, &dead->address))
+            return r;
+    return NULL;
+}
+
+/* Returns true if the voter is not expected back. It is not enough that it is no member, because it may not
+ * have started yet, or that an existing node has its address, because pods swap addresses. */
+static bool voter_is_gone(const struct cluster *c, unsigned v)
 {
     const struct voters_record *record = &c->leases->record;
-    uint32_t answering = leases_answering(c);
-    bool some = false;
+    const struct record *r = membership_find(c->members, &record->voter[v].id, NULL), *next;
+    const struct voter_sets *sets = &c->leases->terms.sets;
 
-    for (unsigned v = 0; v < record->count; v++) {
-        if (answering >> v & 1)
-            continue;
-        if ((record->voter[v].sets & VOTER_NOW) ||
-            membership_find(c->members, &record->voter[v].id, NULL) != NULL)
-            return false;
-        some = true;
-    }
-    return some;
+    if (r == NULL)
+        return c->leases->heard[v].is_forgotten || !(record->voter[v].sets & VOTER_NOW);
+    next = successor_of(c, r);
+    return next != NULL && adverts_say(c, next, NODE_MAY_SUBSTITUTE) &&
+           !((sets->old != 0 ? sets->old : sets->now) >> voters_find(record, &next->id) & 1);
 }
 
 /* If the holder is back, or a later standby has asked, a standby must not wait, but withdraw. */
@@ -79,12 +85,15 @@ static bool is_undecided(const struct cluster *c, unsigned g, int64_t now)
 {
     const struct leases *l = c->leases;
     const struct serving_lease *lease = &c->granules[g].lease;
+    struct serving_lease_terms terms = l->terms;
 
     if (lease_is_takeover(lease) && (cluster_life(c, &c->granules[g].failover.claim.dead) == HOLDER_LIVES ||
                                      lease->highest.number > lease->data_epoch.number))
         return false;
-    return serving_lease_is_undecided(&l->terms, lease, now) &&
-           !(voters_are_joint(&l->record) && absent_voters_are_gone(c));
+    for (unsigned v = 0; l->has_quorum && v < terms.voters; v++)
+        if (!voter_answers(&l->heard[v], now, c->options.lease_us) && voter_is_gone(c, v))
+            terms.sets.vacant |= 1U << v;
+    return serving_lease_is_undecided(&terms, lease, now);
 }
 
 /* A standby that serves a part of a replica must get the rest, too. A majority of the voters keeps the holder
@@ -120,24 +129,13 @@ bool wait_for_voters(struct cluster *c, unsigned g, int64_t now)
 
 /* ---- a node may return with the last copy of its keys ---- */
 
-/* A node without its state file returns with a new id. */
-static bool has_successor(const struct cluster *c, const struct record *dead)
-{
-    FOR_EACH_MEMBER (r, c->members) {
-        if (dead->state == MEMBER_DEAD && r->state == MEMBER_ALIVE &&
-            address_equals(&r->address, &dead->address))
-            return true;
-    }
-    return false;
-}
-
 /* A process that was declared dead may only be frozen or cut off. */
 static bool may_return(const struct cluster *c, const struct node_process *process)
 {
     const struct record *r = process->boots > 0 ? membership_find(c->members, &process->id, NULL) : NULL;
 
     return r != NULL && r->incarnation >> 16 == process->boots && r->state != MEMBER_LEFT &&
-           !has_successor(c, r);
+           successor_of(c, r) == NULL;
 }
 
 int64_t wait_for_return_us(const struct cluster *c, const struct node_process *process)

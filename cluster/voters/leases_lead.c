@@ -94,6 +94,7 @@ void leases_forgot(struct cluster *c, const struct record *gone)
     for (unsigned s = 0; s < present.count; s++) {
         if (!is_voter_at(&present, s, gone) || leases_who_has(c, s) != NULL)
             continue;
+        c->leases->heard[s].is_forgotten = c->leases->has_quorum;
         c->leases->leading.gone_us[s] = cluster_now(c) - GONE_US;
         c->leases->leading.look_us = cluster_now(c);
     }

@@ -24,7 +24,7 @@ enum { VOTERS_MAX = 2 * VOTER_SET_MAX }; /* a joint record can have twice as man
 struct voter_sets {
     uint32_t now;
     uint32_t old;    /* 0: the record is not joint */
-    uint32_t vacant; /* places with an unknown_voter, which can never answer */
+    uint32_t vacant; /* places that will never answer, such as those with an unknown_voter */
 };
 /* Returns true if these voters are a majority of one set. */
 bool voters_are_majority(uint32_t set, uint32_t yes);

@@ -8,6 +8,7 @@ void voter_heard(struct voter_heard *heard, uint64_t boots, int64_t asked_us, in
         heard->since_us = asked_us;
     heard->last_us = asked_us;
     heard->boots = boots;
+    heard->is_forgotten = false;
 }
 
 bool voter_answers(const struct voter_heard *heard, int64_t now_us, int64_t lease_us)

@@ -9,9 +9,10 @@
 #include "cluster/voters/voter.h"
 
 struct voter_heard {
-    uint64_t boots;   /* how often the voter's node had been started */
-    int64_t last_us;  /* when the last answered question was sent; 0: none was answered */
-    int64_t since_us; /* the voter has answered without a gap since then */
+    uint64_t boots;    /* how often the voter's node had been started */
+    int64_t last_us;   /* when the last answered question was sent; 0: none was answered */
+    int64_t since_us;  /* the voter has answered without a gap since then */
+    bool is_forgotten; /* it was removed from the members while this node had a quorum */
 };
 
 void voter_heard(struct voter_heard *, uint64_t boots, int64_t asked_us, int64_t lease_us);

@@ -1,16 +1,8 @@
 """Two voters swap their addresses with two other nodes, and start late. They are not declared lost, so no other keys are."""
-import pathlib
-
 from machine import sleep
+from scenarios.common.absent_voter import swap_files
 
 SETUP = {"nodes": 5, "options": {"keep": "kept:*"}}
-
-
-def swap_files(s, a, b):
-    folder = pathlib.Path(s.nodes.folder)
-    for old, new in (a, 0), (b, a), (0, b):
-        for path in list(folder.glob("state.%d*" % old)):
-            path.rename(folder / path.name.replace(str(old), str(new)))
 
 
 def play(s):
