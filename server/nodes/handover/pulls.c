@@ -2,13 +2,13 @@
 
 #include <stdlib.h>
 
-#include "server/base/check.h"
 #include "server/base/lock.h"
+#include "server/base/table.h"
 
-enum { STRIPES = 64, SETTLED = 4096, WAITERS_MAX = 65536 };
+enum { STRIPES = 64, GENERATION_MIN = 2048, WAITERS_MAX = 65536 };
 
 struct pull {
-    struct pull *next;
+    UT_hash_handle hh;
     uint64_t id;
     uint64_t serial;
     bool given_up;
@@ -16,23 +16,20 @@ struct pull {
     post_address *waiters;
 };
 
-/* The ids of keys that were given up, in a hash table with linear probing. At most half of it is used. 0:
- * a free place. */
-struct given_up {
+/* A hash table with linear probing. At most half of it is used. 0: a free place. */
+struct id_set {
     uint64_t *ids;
     size_t len, cap;
 };
 
-/* In `settled`, each id has only one possible place, and a new id replaces the old one there. This is no
- * problem: the previous node has no item with a settled key, so if the id is forgotten, the key is only
- * asked for once more. It is different if a key was given up: its item may still exist there, and would
- * undo a delete that did not wait for it. So none of these ids is forgotten. */
+/* Settled ids are kept in two generations. The previous node has no item with a settled key, so if the id is
+ * forgotten, the key is only asked for once more. It is different if a key was given up: its item may still
+ * exist there, and would undo a delete that did not wait for it. So none of these ids is forgotten. */
 struct stripe {
     _Alignas(64) pthread_mutex_t lock;
-    struct pull *under_way;
-    uint64_t *settled;
-    struct given_up given_up;
-    size_t count;
+    struct pull *under_way; /* by id, and in the order of their serials */
+    struct id_set settled, settled_before, given_up;
+    size_t peak; /* the most pulls that were under way at once */
 };
 
 struct pulls {
@@ -67,17 +64,16 @@ void pulls_free(struct pulls **pulls)
     *pulls = NULL;
     if (ps == NULL)
         return;
+    pulls_forget(ps);
     for (unsigned i = 0; i < STRIPES; i++) {
         struct stripe *s = &ps->stripes[i];
 
         while (s->under_way != NULL) {
             struct pull *p = s->under_way;
 
-            s->under_way = p->next;
+            HASH_DEL(s->under_way, p);
             pull_free(p);
         }
-        free(s->settled);
-        free(s->given_up.ids);
         pthread_mutex_destroy(&s->lock);
     }
     free(ps);
@@ -88,62 +84,60 @@ static struct stripe *stripe_of(struct pulls *ps, uint64_t id)
     return &ps->stripes[id >> 58];
 }
 
-static uint64_t *place_of(struct stripe *s, uint64_t id)
-{
-    return s->settled == NULL ? NULL : &s->settled[id >> 8 & (SETTLED - 1)];
-}
-
-static void note_settled(struct stripe *s, uint64_t id)
-{
-    if (s->settled == NULL)
-        /* if this fails, the keys are asked for once more */
-        s->settled = calloc(SETTLED, sizeof *s->settled);
-    if (s->settled != NULL)
-        *place_of(s, id) = id;
-}
-
 /* Returns the place of the id, or the free place where it belongs. */
-static uint64_t *place_given_up(const struct given_up *g, uint64_t id)
+static uint64_t *place_of(const struct id_set *set, uint64_t id)
 {
-    size_t at = id & (g->cap - 1);
+    size_t at = id & (set->cap - 1);
 
-    while (g->ids[at] != 0 && g->ids[at] != id)
-        at = (at + 1) & (g->cap - 1);
-    return &g->ids[at];
+    while (set->ids[at] != 0 && set->ids[at] != id)
+        at = (at + 1) & (set->cap - 1);
+    return &set->ids[at];
 }
 
-static bool was_given_up(const struct given_up *g, uint64_t id)
+static bool has_id(const struct id_set *set, uint64_t id)
 {
-    return g->cap > 0 && *place_given_up(g, id) == id;
+    return set->cap > 0 && *place_of(set, id) == id;
 }
 
-static bool make_room(struct given_up *g)
+static bool make_room(struct id_set *set)
 {
-    struct given_up more = {.len = g->len, .cap = g->cap > 0 ? 2 * g->cap : 64};
+    struct id_set more = {.len = set->len, .cap = set->cap > 0 ? 2 * set->cap : 64};
 
-    if (2 * (g->len + 1) <= g->cap)
+    if (2 * (set->len + 1) <= set->cap)
         return true;
     if ((more.ids = calloc(more.cap, sizeof *more.ids)) == NULL)
         return false;
-    for (size_t i = 0; i < g->cap; i++) {
-        if (g->ids[i] != 0)
-            *place_given_up(&more, g->ids[i]) = g->ids[i];
+    for (size_t i = 0; i < set->cap; i++) {
+        if (set->ids[i] != 0)
+            *place_of(&more, set->ids[i]) = set->ids[i];
     }
-    free(g->ids);
-    *g = more;
+    free(set->ids);
+    *set = more;
     return true;
 }
 
-static void note_given_up(struct stripe *s, uint64_t id)
+/* Returns false if memory is short. */
+static bool add_id(struct id_set *set, uint64_t id)
 {
-    if (was_given_up(&s->given_up, id))
-        return;
-    if (id == 0 || !make_room(&s->given_up)) {
-        note_settled(s, id); /* the best that is possible, but it may be forgotten */
-        return;
+    if (has_id(set, id))
+        return true;
+    if (!make_room(set))
+        return false;
+    *place_of(set, id) = id;
+    set->len++;
+    return true;
+}
+
+/* A request goes on only when all its missing keys are settled at the same time. It pulls them at once, so a
+ * generation has room for more ids than were ever under way. */
+static void note_settled(struct stripe *s, uint64_t id)
+{
+    if (s->settled.len >= GENERATION_MIN && s->settled.len >= 2 * s->peak) {
+        free(s->settled_before.ids);
+        s->settled_before = s->settled;
+        s->settled = (struct id_set){0};
     }
-    *place_given_up(&s->given_up, id) = id;
-    s->given_up.len++;
+    (void)add_id(&s->settled, id);
 }
 
 void pulls_forget(struct pulls *ps)
@@ -152,18 +146,20 @@ void pulls_forget(struct pulls *ps)
         struct stripe *s = &ps->stripes[i];
         LOCKED(&s->lock);
 
+        free(s->settled.ids);
+        free(s->settled_before.ids);
         free(s->given_up.ids);
-        s->given_up = (struct given_up){0};
+        s->settled = s->settled_before = s->given_up = (struct id_set){0};
+        s->peak = HASH_COUNT(s->under_way);
     }
 }
 
-static struct pull **find(struct stripe *s, uint64_t id)
+static struct pull *find(struct stripe *s, uint64_t id)
 {
-    struct pull **at = &s->under_way;
+    struct pull *p;
 
-    while (*at != NULL && (*at)->id != id)
-        at = &(*at)->next;
-    return at;
+    HASH_FIND(hh, s->under_way, &id, sizeof id, p);
+    return p;
 }
 
 static bool wait_for(struct pull *p, post_address who)
@@ -189,9 +185,7 @@ static bool wait_for(struct pull *p, post_address who)
 
 static bool is_settled(struct stripe *s, uint64_t id)
 {
-    const uint64_t *place = place_of(s, id);
-
-    return was_given_up(&s->given_up, id) || (place != NULL && *place == id);
+    return has_id(&s->settled, id) || has_id(&s->settled_before, id) || has_id(&s->given_up, id);
 }
 
 bool pulls_is_settled(struct pulls *ps, uint64_t id)
@@ -206,7 +200,7 @@ bool pulls_is_settled(struct pulls *ps, uint64_t id)
  * does, or neither because it has arrived. */
 static enum pulls_answer begin(struct pulls *ps, struct stripe *s, uint64_t id, post_address who)
 {
-    struct pull *p = *find(s, id);
+    struct pull *p = find(s, id);
 
     if (is_settled(s, id))
         return PULLS_SETTLED;
@@ -215,14 +209,15 @@ static enum pulls_answer begin(struct pulls *ps, struct stripe *s, uint64_t id, 
     if ((p = calloc(1, sizeof *p)) == NULL)
         return PULLS_NO_MEMORY;
     p->id = id;
-    if (!wait_for(p, who)) {
+    if (wait_for(p, who))
+        HASH_ADD(hh, s->under_way, id, sizeof p->id, p);
+    if (p->hh.tbl == NULL) {
         pull_free(p);
         return PULLS_NO_MEMORY;
     }
     p->serial = atomic_fetch_add_explicit(&ps->begun, 1, memory_order_relaxed) + 1;
-    p->next = s->under_way;
-    s->under_way = p;
-    s->count++;
+    if (HASH_COUNT(s->under_way) > s->peak)
+        s->peak = HASH_COUNT(s->under_way);
     return PULLS_YOURS;
 }
 
@@ -238,17 +233,14 @@ void pulls_end(struct pulls *ps, struct server *server, uint64_t id, bool settle
                void *arg)
 {
     struct stripe *s = stripe_of(ps, id);
-    struct pull **at, *p;
+    struct pull *p;
 
     pthread_mutex_lock(&s->lock);
-    at = find(s, id);
-    if ((p = *at) == NULL) {
+    if ((p = find(s, id)) == NULL) {
         pthread_mutex_unlock(&s->lock);
         return;
     }
-    CHECK(s->count > 0);
-    *at = p->next;
-    s->count--;
+    HASH_DEL(s->under_way, p);
     /* The lock is held, so that pulls_settle() runs either before all of this or after it. */
     if (put != NULL && !p->given_up)
         put(arg);
@@ -263,15 +255,11 @@ void pulls_end(struct pulls *ps, struct server *server, uint64_t id, bool settle
 void pulls_drop(struct pulls *ps, uint64_t id)
 {
     struct stripe *s = stripe_of(ps, id);
-    struct pull **at, *p;
+    struct pull *p;
 
     pthread_mutex_lock(&s->lock);
-    at = find(s, id);
-    if ((p = *at) != NULL) {
-        CHECK(s->count > 0);
-        *at = p->next;
-        s->count--;
-    }
+    if ((p = find(s, id)) != NULL)
+        HASH_DEL(s->under_way, p);
     pthread_mutex_unlock(&s->lock);
     if (p != NULL)
         pull_free(p);
@@ -283,9 +271,10 @@ void pulls_settle(struct pulls *ps, uint64_t id)
     struct pull *p;
     LOCKED(&s->lock);
 
-    if ((p = *find(s, id)) != NULL)
+    if ((p = find(s, id)) != NULL)
         p->given_up = true;
-    note_given_up(s, id);
+    if (!add_id(&s->given_up, id))
+        note_settled(s, id); /* the best that is possible, but it may be forgotten */
 }
 
 uint64_t pulls_serial(struct pulls *ps)
@@ -301,8 +290,7 @@ bool pulls_ended_until(struct pulls *ps, uint64_t serial)
         struct stripe *s = &ps->stripes[i];
         LOCKED(&s->lock);
 
-        for (const struct pull *p = s->under_way; p != NULL; p = p->next)
-            ended &= p->serial > serial;
+        ended = s->under_way == NULL || s->under_way->serial > serial;
     }
     return ended;
 }
@@ -314,7 +302,7 @@ size_t pulls_under_way(struct pulls *ps)
     for (unsigned i = 0; i < STRIPES; i++) {
         LOCKED(&ps->stripes[i].lock);
 
-        n += ps->stripes[i].count;
+        n += HASH_COUNT(ps->stripes[i].under_way);
     }
     return n;
 }

@@ -2,7 +2,7 @@
  *
  * This is request coalescing, like Go's singleflight, but it also remembers which keys are done. Only one
  * request pulls a key, and the others wait for it. After that, the key is *settled*: its item is here if
- * there was one, and the key is not pulled again. The settled keys are remembered while there is room. If one
+ * there was one, and the key is not pulled again. Only the most recent settled keys are remembered. If one
  * is forgotten, the key is pulled once more, and no item is found. Keys that were given up are remembered to
  * the end.
  *
@@ -43,7 +43,7 @@ void pulls_end(struct pulls *pulls, struct server *server, uint64_t id, bool set
 void pulls_drop(struct pulls *pulls, uint64_t id);
 /* Gives a key up: it is settled from now on, although its item has not arrived. */
 void pulls_settle(struct pulls *pulls, uint64_t id);
-/* Forgets which keys were given up. Call it when no more items can arrive from anywhere. */
+/* Forgets which keys are settled. Call it when no more items can arrive from anywhere. */
 void pulls_forget(struct pulls *pulls);
 /* pulls_serial() returns the number of the latest pull. pulls_ended_until() returns true if this pull and
  * all before it have ended. */

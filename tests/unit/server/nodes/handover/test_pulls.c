@@ -123,6 +123,20 @@ static void a_forgotten_key_is_pulled_once_more(void **state)
     pulls_free(&ps);
 }
 
+static void all_keys_of_a_large_request_stay_settled(void **state)
+{
+    enum { KEYS = 300000 }; /* more than two generations of the usual size */
+    struct pulls *ps = pulls_new();
+
+    (void)state;
+    for (uint64_t i = 0; i < KEYS; i++)
+        assert_int_equal(pulls_begin(ps, id_of(i), 0), PULLS_YOURS);
+    for (uint64_t i = 0; i < KEYS; i++)
+        pulls_end(ps, NULL, id_of(i), true, NULL, NULL);
+    assert_int_equal(count_settled(ps, KEYS), KEYS);
+    pulls_free(&ps);
+}
+
 /* The item may still exist on the previous node, and would undo a delete. */
 static void a_key_that_was_given_up_is_remembered(void **state)
 {
@@ -146,6 +160,7 @@ int main(void)
         cmocka_unit_test(settling_waits_for_earlier_pulls),
         cmocka_unit_test(a_key_that_was_given_up_is_not_stored),
         cmocka_unit_test(a_forgotten_key_is_pulled_once_more),
+        cmocka_unit_test(all_keys_of_a_large_request_stay_settled),
         cmocka_unit_test(a_key_that_was_given_up_is_remembered),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
