@@ -26,6 +26,7 @@ struct target *round_target(struct round *r, uint16_t node)
     l = links_to(r->x->worker->links, node);
     /* If one of the requests took a detour, their order could change. */
     *t = (struct target){.node = node, .is_closed = detour_to(r->x->worker, node, 0) != node};
+    t->is_closed |= !outage_is_worth_asking(r->x, node);
     t->keeps_order = link_is_up(l) && link_knows(l, PEER_KNOWS_ROUNDS) && !l->ends && !link_is_bad(l) &&
                      wait_budget_is_full(&s->budget);
     t->takes_bundles =

@@ -139,6 +139,11 @@ bool outage_allows_attempt(const struct exec *x, enum outage outage, uint16_t no
             !wait_budget_is_charged(x));
 }
 
+bool outage_is_worth_asking(const struct exec *x, uint16_t node)
+{
+    return !link_is_bad(links_to(x->worker->links, node)) || !wait_budget_is_spent(x);
+}
+
 static int64_t silence_max_ms(const struct exec *x)
 {
     int64_t ms = option_live(x->options, cluster_hold_ms);

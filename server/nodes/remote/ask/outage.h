@@ -48,6 +48,8 @@ enum outage outage_of(const struct exec *x, uint16_t node, const struct ask *las
 instant outage_end(const struct exec *x, enum outage outage, enum max_wait max_wait, instant deadline);
 /* Returns true if a request that has no time left, and was not sent yet, should still be sent once. */
 bool outage_allows_attempt(const struct exec *x, enum outage outage, uint16_t node);
+/* Returns false if the link is bad and the client's budget is spent: an attempt would take its whole time. */
+bool outage_is_worth_asking(const struct exec *x, uint16_t node);
 
 /* For a request without MAX_WAIT_FULL: changes the options so that a call to `node` ends within
  * cluster-hold-ms if the node is frozen or its machine has vanished. */

@@ -290,12 +290,6 @@ static uint16_t whom_to_ask(const struct exec *x, const struct ask *p)
     return view_find(routes->view, &p->to);
 }
 
-/* An attempt over a bad link takes its whole time, which a client without a budget does not have. */
-static bool is_worth_asking(const struct exec *x, uint16_t node)
-{
-    return !link_is_bad(links_to(x->worker->links, node)) || !wait_budget_is_spent(x);
-}
-
 static void mark_asked(struct exec *x, struct ask *p, uint16_t node, struct call *call)
 {
     struct gather *g = gather_of(x);
@@ -318,7 +312,7 @@ void gather_ask(struct exec *x, struct ask *p, const struct request *rq, uint8_t
         return;
     if (x->asked == NULL && !(flags & PEER_LOCAL))
         by = detour_to(x->worker, to, g->failures);
-    if (!is_worth_asking(x, by))
+    if (!outage_is_worth_asking(x, by))
         return;
     p->through = by != to;
     options = options_of(x, p, PEER_REQUEST);
@@ -337,7 +331,7 @@ void gather_ask_body(struct exec *x, struct ask *p, struct slice body)
     struct call_options options = options_of(x, p, PEER_TRANSACTION);
     uint16_t to = whom_to_ask(x, p);
 
-    if (to == NOBODY || !is_worth_asking(x, to))
+    if (to == NOBODY || !outage_is_worth_asking(x, to))
         return;
     options.flags |= remote_misses_flag_queue(x, to);
     mark_asked(x, p, to, call_message(x->worker, to, body, &options));
