@@ -2,9 +2,24 @@
 Requests that another node forwards for these keys do not wait that long."""
 import os
 
-from machine import sleep
+from machine import now, sleep
 
 SETUP = {"options": {"keep": "kept:*"}, "latency": 0.002}
+
+
+def time_to_fail(s, request):
+    begin = now()
+    assert "CLUSTERDOWN" in s.error_of(3, *request)
+    return now() - begin
+
+
+def check_late_attempts(s, key):
+    """Some of these make their last attempt so late that it is refused. That must not renew their time."""
+    results = []
+    for request in [["EXPIRE", key, 3600], ["EXISTS", key, *"abcdef"]] * 100:
+        results.append(s.meanwhile(lambda request=request: time_to_fail(s, request)))
+        sleep(0.003)
+    assert (longest := max(result() for result in results)) < 2.5, longest
 
 
 def play(s):
@@ -26,5 +41,6 @@ def play(s):
                 client.send(*[request] * 4)
                 replies = [client.reply() for _ in range(4)]
             assert all(str(reply).startswith("-CLUSTERDOWN") for reply in replies), replies
+        check_late_attempts(s, key)
     s.until_agreed()
     assert s.ask(3, "GET", key) == "value"

@@ -311,12 +311,14 @@ enum elsewhere forward_progress(struct exec *x, const struct entry *e)
 }
 
 /* Returns true if the other node is only busy, or its keys are moving. A node without a serving lease answers
- * as if they were, and this may go on for any time. */
+ * as if they were, and this may go on for any time. It may refuse the last attempt as late, as if it were
+ * busy. */
 static bool is_worth_waiting(const struct exec *x, const struct ask *a, uint16_t node)
 {
+    if (a->cut_off && node == a->node && (a->end == CALL_NOT_MINE || a->end == CALL_REFUSED))
+        return false;
     return node != ROUTE_NOBODY && links_work(x->worker->links, node) &&
-           (a->end != CALL_NOT_MINE ||
-            (!(a->cut_off && node == a->node) && control_has_majority(x->server->control)));
+           (a->end != CALL_NOT_MINE || control_has_majority(x->server->control));
 }
 
 /* Returns true if the request's node is unavailable, and the request has waited long enough for it. */
