@@ -351,6 +351,8 @@ static void on_member(void *owner, enum member_event event, const struct record 
 
     if (c->hooks.changed != NULL)
         c->hooks.changed(c->hooks.owner, event, record);
+    if (c->leases != NULL)
+        leases_on_member(c, event, record);
     switch (event) {
     case MEMBER_JOINED: spread_returned(c, &record->id); break;
     case MEMBER_REVIVED:
@@ -363,7 +365,7 @@ static void on_member(void *owner, enum member_event event, const struct record 
     case MEMBER_WENT:
     case MEMBER_UPDATED:
     case MEMBER_CONFLICT: break;
-    case MEMBER_REMOVED: leases_forgot(c, record); return;
+    case MEMBER_REMOVED: return;
     case MEMBER_SUSPECTED:
     case MEMBER_REFUTED:
         if (has_other_weight(c, record))

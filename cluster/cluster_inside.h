@@ -206,8 +206,8 @@ void leases_bind(struct cluster *);
 bool leases_new(struct cluster *);
 void leases_free(struct cluster *);
 void leases_start(struct cluster *);
-/* Called when a member was forgotten. If it is a voter, another node can replace it at once. */
-void leases_forgot(struct cluster *, const struct record *);
+/* A forgotten voter is replaced at once, and a first voter asks each new member for a later record. */
+void leases_on_member(struct cluster *, enum member_event, const struct record *);
 /* Tells the voters that this node stops. */
 void leases_drain(struct cluster *);
 /* Called for each message of another node. If the node has another record of voters, sends it that of this

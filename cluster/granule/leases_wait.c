@@ -83,15 +83,14 @@ static bool voter_is_gone(const struct cluster *c, unsigned v)
 /* If the holder is back, or a later standby has asked, a standby must not wait, but withdraw. */
 static bool is_undecided(const struct cluster *c, unsigned g, int64_t now)
 {
-    const struct leases *l = c->leases;
     const struct serving_lease *lease = &c->granules[g].lease;
-    struct serving_lease_terms terms = l->terms;
+    struct serving_lease_terms terms = c->leases->terms;
 
     if (lease_is_takeover(lease) && (cluster_life(c, &c->granules[g].failover.claim.dead) == HOLDER_LIVES ||
                                      lease->highest.number > lease->data_epoch.number))
         return false;
-    for (unsigned v = 0; l->has_quorum && v < terms.voters; v++)
-        if (!voter_answers(&l->heard[v], now, c->options.lease_us) && voter_is_gone(c, v))
+    for (unsigned v = 0; c->leases->has_quorum && v < terms.voters; v++)
+        if (!voter_answers(&c->leases->heard[v], now, c->options.lease_us) && voter_is_gone(c, v))
             terms.sets.vacant |= 1U << v;
     return serving_lease_is_undecided(&terms, lease, now);
 }

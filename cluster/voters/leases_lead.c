@@ -84,15 +84,17 @@ static bool must_go(struct cluster *c, const struct voters_record *present, unsi
            (present->number > 0 ? leases_living_at(c, &present->voter[voter].at) != NULL : lists_differ(c));
 }
 
-void leases_forgot(struct cluster *c, const struct record *gone)
+void leases_on_member(struct cluster *c, enum member_event event, const struct record *r)
 {
     struct voters_record present;
 
-    if (c->leases == NULL)
+    if (event == MEMBER_JOINED && c->leases->record.number == 0)
+        c->leases->leading.look_us = cluster_now(c); /* if it is cut off before, it begins a second cluster */
+    if (event != MEMBER_REMOVED)
         return;
     present = leases_record(c);
     for (unsigned s = 0; s < present.count; s++) {
-        if (!is_voter_at(&present, s, gone) || leases_who_has(c, s) != NULL)
+        if (!is_voter_at(&present, s, r) || leases_who_has(c, s) != NULL)
             continue;
         c->leases->heard[s].is_forgotten = c->leases->has_quorum;
         c->leases->leading.gone_us[s] = cluster_now(c) - GONE_US;
@@ -409,9 +411,8 @@ static bool waits_for_standbys(struct cluster *c, int64_t now)
  * whether a record was already proposed, and then continues that one. */
 static void look_at_voters(struct cluster *c, int64_t now)
 {
-    struct voters_record present = leases_record(c), next;
+    struct voters_record present = leases_record(c), next, w;
     struct leading *lead = &c->leases->leading;
-    struct voters_record w;
 
     if (voters_find(&present, &c->self) == present.count)
         return;
@@ -618,8 +619,7 @@ void leases_drain(struct cluster *c)
  * their grants, and are silent for the time of a lease. */
 bool cluster_voters_are_lost(struct cluster *c)
 {
-    struct voters_record next = {.count = 0};
-    struct voters_record w = {.count = 0};
+    struct voters_record next = {.count = 0}, w = {.count = 0};
 
     if (!leases_are_used(c) || cluster_hears_voters(c) || c->draining || c->left)
         return false;
