@@ -371,8 +371,6 @@ struct worker {
     struct links *links;
 };
 
-/* The store's number of a database that no client can select, and that is always empty. */
-enum { DATABASE_OF_NOTHING = STORE_DATABASES_MAX - 1 };
 /* Returns the store's number for the database that a session has selected. */
 static inline uint8_t server_db(struct server *server, int db)
 {

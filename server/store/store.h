@@ -44,6 +44,9 @@ enum {
     STORE_COLLECTION_PACKED_MAX = 2048,
 };
 
+/* The store's number of a database that no client can select, and that is always empty. */
+enum { DATABASE_OF_NOTHING = STORE_DATABASES_MAX - 1 };
+
 /* A key and its hash, made by store_key(). The bytes at `data` must stay valid during each call that gets
  * the key. The same name in two databases is two different keys. Items in database 0 need no extra memory
  * for the number of their database. */

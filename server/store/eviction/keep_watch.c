@@ -77,7 +77,7 @@ static bool counts(const struct store *store, const struct key *key)
     if (store_keeps(store, key->db, key_slice(key)))
         return true;
     return store_has_moves(store) &&
-           (key->db >= store->kept.hidden_from ||
+           ((key->db >= store->kept.hidden_from && key->db != DATABASE_OF_NOTHING) ||
             keep_may_have_had(atomic_load(&store->keep_rules), key->db, key_slice(key)));
 }
 
