@@ -14,7 +14,7 @@ def time_to_fail(s, request):
 
 
 def check_late_attempts(s, key):
-    """Some of these make their last attempt so late that it is refused. That must not renew their time."""
+    """Some of these requests make their last attempt so late that it is refused. That must not renew their time."""
     results = []
     for request in [["EXPIRE", key, 3600], ["EXISTS", key, *"abcdef"]] * 100:
         results.append(s.meanwhile(lambda request=request: time_to_fail(s, request)))

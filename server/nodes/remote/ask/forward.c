@@ -311,8 +311,8 @@ enum elsewhere forward_progress(struct exec *x, const struct entry *e)
 }
 
 /* Returns true if the other node is only busy, or its keys are moving. A node without a serving lease answers
- * as if they were, and this may go on for any time. It may refuse the last attempt as late, as if it were
- * busy. */
+ * as if they were, and this may go on for any time. Such a node also refuses an attempt that arrives after
+ * the deadline, which does not mean that it is busy. */
 static bool is_worth_waiting(const struct exec *x, const struct ask *a, uint16_t node)
 {
     if (a->cut_off && node == a->node && (a->end == CALL_NOT_MINE || a->end == CALL_REFUSED))

@@ -63,14 +63,14 @@ struct gather {
     bool lost;     /* for some keys, no node has replied */
     bool is_hasty; /* no key has MAX_WAIT_FULL */
     bool writes;
-    bool is_cut_off;       /* ... because the joint node is out of reach */
-    bool met_outage;       /* a node has answered PEER_CUT_OFF, so a refusal does not renew the deadline */
-    bool plain;            /* the session remembers the misses of this request: remote_misses.h */
-    bool stores;           /* it may fill keys that the session has missed */
-    bool insists;          /* a key has a rule of herd-protect, so the request waits for its value */
-    bool may_block_itself; /* so the wait must hold up nothing; see remote_misses.h */
-    struct tally *tally;   /* with `insists`: of the first rule that a key has */
-    size_t mark;           /* where the reply to this request begins in the client's output */
+    bool is_cut_off;             /* ... because the joint node is out of reach */
+    struct node_id cut_off_node; /* the last one that has answered PEER_CUT_OFF; it gets no extra time */
+    bool plain;                  /* the session remembers the misses of this request: remote_misses.h */
+    bool stores;                 /* it may fill keys that the session has missed */
+    bool insists;                /* a key has a rule of herd-protect, so the request waits for its value */
+    bool may_block_itself;       /* so the wait must hold up nothing; see remote_misses.h */
+    struct tally *tally;         /* with `insists`: of the first rule that a key has */
+    size_t mark;                 /* where the reply to this request begins in the client's output */
     const struct request *whole; /* set while the handler runs; NULL in a transaction */
     uint32_t first_key, step;    /* which words of it are keys */
     uint32_t at;                 /* the key whose reply is used next */
