@@ -206,7 +206,7 @@ void leases_bind(struct cluster *);
 bool leases_new(struct cluster *);
 void leases_free(struct cluster *);
 void leases_start(struct cluster *);
-/* A forgotten voter is replaced at once, and a first voter asks each new member for a later record. */
+/* A forgotten voter can be replaced at once. A voter with record 0 asks its first peers for their record. */
 void leases_on_member(struct cluster *, enum member_event, const struct record *);
 /* Tells the voters that this node stops. */
 void leases_drain(struct cluster *);

@@ -88,8 +88,8 @@ void leases_on_member(struct cluster *c, enum member_event event, const struct r
 {
     struct voters_record present;
 
-    if (event == MEMBER_JOINED && c->leases->record.number == 0)
-        c->leases->leading.look_us = cluster_now(c); /* if it is cut off before, it begins a second cluster */
+    if (event == MEMBER_JOINED && !c->leases->record.number && membership_live(c->members) <= VOTERS_MAX)
+        c->leases->leading.look_us = cluster_now(c); /* or a partition could begin a second cluster */
     if (event != MEMBER_REMOVED)
         return;
     present = leases_record(c);
