@@ -74,10 +74,12 @@ static void keep_watch_look(const struct store *store, struct store_local *local
  * value would come back. */
 static bool counts(const struct store *store, const struct key *key)
 {
+    if (key->db == DATABASE_OF_NOTHING && key->db >= store->kept.hidden_from)
+        return false;
     if (store_keeps(store, key->db, key_slice(key)))
         return true;
     return store_has_moves(store) &&
-           ((key->db >= store->kept.hidden_from && key->db != DATABASE_OF_NOTHING) ||
+           (key->db >= store->kept.hidden_from ||
             keep_may_have_had(atomic_load(&store->keep_rules), key->db, key_slice(key)));
 }
 

@@ -1,5 +1,5 @@
 """The standby of node 1 freezes while the keep rules change, and many writes wait for it.
-The misses for its cache keys must not wait for these writes."""
+The misses for the standby's cache keys must not wait for these writes."""
 from machine import sleep
 from scenarios.common import standbys
 
