@@ -19,4 +19,6 @@ def play(s):
             for client, key in zip(clients, keys):
                 client.send(["EVAL", "return redis.call('EXISTS', ARGV[1])", 0, key])
             replies = [client.reply() for client in clients]
-        assert sum("CLUSTERDOWN" in str(reply) for reply in replies) > 10, replies
+        given_away = set(keys[20:]) - set(s.some_keys_of(2, 60))
+        failed = {key for key, reply in zip(keys, replies) if "CLUSTERDOWN" in str(reply)}
+        assert given_away and given_away <= failed, replies
