@@ -175,7 +175,7 @@ static void set_time(struct worker *w, struct gather *g, const struct ask *p)
     if (gather_is_busy(g))
         g->deadline = w->steady;
     else if (((p->through || g->is_hasty) && p->end == CALL_LOST) ||
-             (p->end == CALL_REFUSED && node_id_equals(&p->to, &g->cut_off_node)))
+             ((p->end == CALL_REFUSED || p->cut_off) && node_id_equals(&p->to, &g->cut_off_node)))
         return;
     else if (is_before(g->deadline, p->deadline))
         g->outage_deadline = g->deadline = p->deadline;
@@ -209,9 +209,9 @@ static void on_changed(struct ask *p)
     }
     /* if it is asked again, it has to wait there again */
     g->abandoned |= p->hurried && p->state == ASK_OPEN && is_in_a_hurry(p->session);
+    set_time(c->worker, g, p);
     if (p->cut_off)
         g->cut_off_node = p->to;
-    set_time(c->worker, g, p);
     check_length(g, p);
     if (p->state == ASK_OPEN) {
         gather_pause(g, c->worker->steady);
