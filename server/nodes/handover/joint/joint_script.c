@@ -390,6 +390,19 @@ static bool park(struct exec *x, span most, span pause)
     return waits && x->session->parked != PARK_NOT;
 }
 
+/* The wait for a move must not use up the time for the answers that follow it. */
+static span max_wait_for(const struct exec *x, enum blocker blocker, instant began)
+{
+    const struct routes *r = x->worker->routes.routes;
+    int64_t usual_ms = option_live(x->options, cluster_forward_timeout) / 2;
+    bool met_move = is_before(began, r->since) ||
+                    (r->moving_since.ms != 0 && since(began, r->moving_since).ms < MOVES_MS);
+
+    if (blocker == BLOCKER_MOVES)
+        return (span){MOVES_MS};
+    return (span){blocker == BLOCKER_ANSWER && met_move ? MOVES_MS + usual_ms : usual_ms};
+}
+
 /* When its time is over, the script begins anyway, because it may not need such a key. Moves are no fault,
  * and block scripts only for a moment, so they do not charge the client's budget. */
 static bool waits_for_blocker(struct exec *x, enum blocker blocker)
@@ -399,7 +412,7 @@ static bool waits_for_blocker(struct exec *x, enum blocker blocker)
 
     if (blocker == BLOCKER_NONE)
         return false;
-    if (!wait_budget_allows(x, began, (span){blocker == BLOCKER_MOVES ? MOVES_MS : timeout_ms / 2})) {
+    if (!wait_budget_allows(x, began, max_wait_for(x, blocker, began))) {
         if (blocker != BLOCKER_MOVES && exec_outcome(x) != PARK_FRESH)
             wait_budget_charge(x, after(x->steady, (span){-timeout_ms / 2}));
         return false;
