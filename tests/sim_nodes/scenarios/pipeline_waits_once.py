@@ -129,6 +129,7 @@ def replies_stay_bounded(s):
 
 
 def play(s):
+    sleep(2)  # a new cluster still changes its routes, and the rest of a round is then sent one by one
     client = s.client(1)
     client("DEL", *range(50))  # connects the nodes
     count_round_trips(s, client, "page:")
