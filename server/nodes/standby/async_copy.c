@@ -7,6 +7,8 @@
  * 4. A mark does not say who has the copy. So the first search for a standby copies marked items, too, and so
  *    does a later one if the standby has had no room for some.
  * 5. If rule 2 may have overlooked items, the percentage is 99 at most until a later search has ended.
+ * 6. Items are skipped while this node does not serve their granule, for example without a lease. The granule
+ *    then counts as having no copies until a later search has copied all its items, marked or not.
  *
  * Only worker 0 uses this, except where a comment says otherwise. */
 #include <stdlib.h>
@@ -63,7 +65,11 @@ struct async_copy {
     uint64_t forgiven; /* how many of the copies that the standby lacked were sent again */
     uint64_t group;    /* the journal's group of the last copy */
 
-    uint64_t session, term; /* of the standby, and of this node's leases */
+    /* Searches are numbered. Any thread may read these. */
+    _Atomic uint64_t last_begun, last_ended;
+    _Atomic uint64_t awaited[GRANULES_MAX]; /* the search of rule 6 */
+
+    uint64_t session; /* of the standby */
     bool may_copy, has_new, was_new;
     struct store_place *newest;
     struct step step;
@@ -145,21 +151,45 @@ static bool is_worth_a_copy(const struct worker *w, uint8_t state, instant expir
            (expires.ms == 0 || expires.ms - w->now.ms >= SHORT_MS);
 }
 
-static bool is_own(const struct worker *w, uint8_t db, struct slice name)
+static bool awaits_search(const struct async_copy *c, unsigned granule)
 {
-    return !server_db_is_hidden(w->server, db) && !store_keeps(w->server->store, db, name) &&
-           routes_holder(w->routes.routes, slot_of_key(name)) == ROUTE_HERE;
+    return c != NULL && c->awaited[granule] > c->last_ended;
+}
+
+static bool is_cache_key(const struct worker *w, uint8_t db, struct slice name)
+{
+    return !server_db_is_hidden(w->server, db) && !store_keeps(w->server->store, db, name);
+}
+
+static unsigned granule_of(const struct worker *w, struct slice name)
+{
+    return routes_granule(w->routes.routes, slot_of_key(name));
+}
+
+/* Returns true if an item of this granule has to be left to the next search (rule 6). */
+static bool postpone_if_unserved(const struct worker *w, struct async_copy *c, unsigned granule)
+{
+    if (w->routes.routes->holders[granule] == ROUTE_HERE)
+        return false;
+    c->awaited[granule] = c->last_begun + 1;
+    return true;
 }
 
 static void choose(void *arg, const struct scan_item *item)
 {
     struct step *s = arg;
+    const struct worker *w = s->worker;
+    struct async_copy *c = w->server->standby->async_copy;
+    unsigned granule;
 
-    if (!is_worth_a_copy(s->worker, item->state, item->expires) || !is_own(s->worker, item->db, item->key) ||
-        !standby_replicates(s->worker->server, item->key))
+    if (!is_worth_a_copy(w, item->state, item->expires) || !is_cache_key(w, item->db, item->key) ||
+        !standby_replicates(w->server, item->key))
+        return;
+    granule = granule_of(w, item->key);
+    if (postpone_if_unserved(w, c, granule))
         return;
     s->tally.all++;
-    if (item->copied && !s->copies_all)
+    if (item->copied && !s->copies_all && !awaits_search(c, granule))
         s->tally.copies++;
     else
         out_commit(&s->names,
@@ -194,7 +224,8 @@ static unsigned copy_listed(struct worker *w, struct async_copy *c, struct out *
     uint8_t db;
 
     for (unsigned i = 0; i < LOOK && may_go_on(w, c) && key_name_cut(&list, &db, &name); i++)
-        copies += is_own(w, db, name) && copy(w, db, name, even_if_marked);
+        copies += is_cache_key(w, db, name) && !postpone_if_unserved(w, c, granule_of(w, name)) &&
+                  copy(w, db, name, even_if_marked);
     names->sent = names->len - list.len;
     return copies;
 }
@@ -233,6 +264,7 @@ static void end_search(const struct worker *w, struct async_copy *c)
 
     c->search_ms = w->ticks_ms + (pause_ms > SEARCH_MS ? pause_ms : SEARCH_MS);
     c->tally = c->found;
+    c->last_ended = c->last_begun;
     c->is_counted = true;
     c->had_skipped = false;
     c->forgiven = c->copies_all ? c->lacked : c->forgiven;
@@ -292,6 +324,7 @@ static void begin_search(struct async_copy *c, bool copies_all, uint64_t lacks)
     if (c->step.kind == STEP_SEARCH)
         forget_step(c);
     c->searches = true;
+    c->last_begun++;
     c->copies_all = c->skips_new = copies_all;
     c->had_skipped |= c->has_skipped;
     c->has_skipped = false;
@@ -300,15 +333,21 @@ static void begin_search(struct async_copy *c, bool copies_all, uint64_t lacks)
     c->found = (struct tally){0};
 }
 
+static bool serves_skipped_granule(const struct async_copy *c, const struct routes *r)
+{
+    for (unsigned g = 0; r != NULL && g < r->view->rules.granules; g++) {
+        if (r->holders[g] == ROUTE_HERE && awaits_search(c, g))
+            return true;
+    }
+    return false;
+}
+
 static void plan_search(const struct worker *w, struct async_copy *c, const struct feed *standby_node)
 {
-    uint64_t term = serving_term(&w->server->serving);
     bool lacks = standby_node->lacks > c->forgiven;
 
-    if (standby_node->session != c->session ||
-        term != c->term) { /* a search skips granules without a lease */
+    if (standby_node->session != c->session) {
         c->session = standby_node->session;
-        c->term = term;
         c->is_counted = false;
         c->forgiven = c->retries = 0;
         begin_search(c, true, standby_node->lacks);
@@ -320,7 +359,7 @@ static void plan_search(const struct worker *w, struct async_copy *c, const stru
         c->retry_ms = w->ticks_ms + ((int64_t)LACKING_MS << c->retries);
         begin_search(c, true, standby_node->lacks);
     }
-    if (!c->searches && w->ticks_ms >= c->search_ms)
+    if (!c->searches && (w->ticks_ms >= c->search_ms || serves_skipped_granule(c, w->routes.routes)))
         begin_search(c, false, standby_node->lacks);
 }
 
@@ -366,16 +405,16 @@ uint64_t async_copy_copies(const struct server *server)
 
 /* Returns the fraction of the granules whose items can have a replica. The keys of a dead node exist only
  * once until its standby has taken over, and those that are still at a source have no copy. */
-static double covered_part(const struct routes *r)
+static double covered_part(const struct async_copy *c, const struct routes *r)
 {
-    unsigned granules = r->view->rules.granules, served = 0, held = 0, pulled = 0;
+    unsigned granules = r->view->rules.granules, served = 0, held = 0, covered = 0;
 
     for (unsigned g = 0; g < granules; g++) {
         served += r->holders[g] != ROUTE_NOBODY;
         held += r->holders[g] == ROUTE_HERE;
-        pulled += r->holders[g] == ROUTE_HERE && r->source[g] == NOBODY;
+        covered += r->holders[g] == ROUTE_HERE && r->source[g] == NOBODY && !awaits_search(c, g);
     }
-    return held > 0 ? (double)pulled / held * served / granules : 0;
+    return held > 0 ? (double)covered / held * served / granules : 0;
 }
 
 /* Adds the items that are not kept. Returns false if they have not been counted for this standby. */
@@ -415,7 +454,8 @@ unsigned standby_percent(struct server *server, const struct routes *routes)
     if ((standby_node = replication_standby(s)) == NULL ||
         (s->async_copy != NULL && !add_copies(server, standby_node, stats.items_total, &sum)))
         return 0;
-    percent = covered_part(routes) * (sum.all == 0 ? 100 : (double)sum.copies * 100 / (double)sum.all);
+    percent = covered_part(s->async_copy, routes) *
+              (sum.all == 0 ? 100 : (double)sum.copies * 100 / (double)sum.all);
     return percent > 99 && (s->gap == GAP_RECOVERING || may_have_skipped(s->async_copy)) ? 99
                                                                                          : (unsigned)percent;
 }
