@@ -22,6 +22,7 @@
  * more drops follow, but the more items there are, the less often. */
 #include "server/store/dropped.h"
 
+#include "server/base/atomic_max.h"
 #include "server/groups/groups.h"
 #include "server/store/eviction/keep_full.h"
 #include "server/store/store_inside.h"
@@ -477,10 +478,8 @@ bool store_edit_may_be_void(const struct store_edit *e, const struct store_tags 
 uint64_t store_hurry_drops(struct store *store)
 {
     uint64_t number = groups_number(store->groups);
-    uint64_t before = atomic_load_explicit(&store->urgent_drops, memory_order_relaxed);
 
-    while (before < number && !atomic_compare_exchange_weak(&store->urgent_drops, &before, number))
-        ;
+    atomic_max(&store->urgent_drops, number);
     return number;
 }
 

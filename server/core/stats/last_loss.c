@@ -1,20 +1,12 @@
 #include "server/core/stats/last_loss.h"
 
-#include <stdatomic.h>
-
-static void raise_to(struct last_loss *loss, uint64_t us)
-{
-    uint64_t known = loss->us;
-
-    while (known < us && !atomic_compare_exchange_weak(&loss->us, &known, us))
-        ;
-}
+#include "server/base/atomic_max.h"
 
 void last_loss_note(struct last_loss *loss, uint64_t now_us)
 {
     loss->has_noted = true;
     loss->us++;
-    raise_to(loss, now_us);
+    atomic_max(&loss->us, now_us);
 }
 
 /* A node whose clock is behind may have noted a loss before it knew which time it had to exceed. It ignores
@@ -25,7 +17,7 @@ void last_loss_merge(struct last_loss *loss, uint64_t other_us, uint64_t now_us)
     bool hides_own_loss = loss->has_noted && other_us >= now_us && other_us > loss->us + SMALL_US;
 
     if (other_us <= INT64_MAX)
-        raise_to(loss, other_us + hides_own_loss);
+        atomic_max(&loss->us, other_us + hides_own_loss);
 }
 
 uint64_t last_loss_settle(struct last_loss *loss, uint64_t now_us)

@@ -22,6 +22,7 @@
 #include <stdint.h>
 
 #include "protocol/bytes.h"
+#include "server/base/atomic_max.h"
 #include "server/base/clock.h"
 #include "server/herd/fill_profiles.h"
 #include "server/herd/loads/forgotten.h"
@@ -33,7 +34,7 @@ enum {
     FETCHING_SETS = 4096,
     FETCHING_WAYS = 4,       /* keys in a set */
     FETCHING_NAME_MAX = 512, /* see fetching_each_name() */
-    FETCHING_CHANGES = 1 << 17,
+    FETCHING_CHANGES = 1 << 16,
     FETCHING_COUNTED = 4,    /* misses of one load that count for its kind */
     FETCHING_LOST_AFTER = 4, /* a fetch counts as lost after it has taken so many times as long as expected */
 };
@@ -45,10 +46,12 @@ struct fetching {
     struct fetching_rows *rows;
     struct pools *pools;
     struct forgotten *forgotten;
-    _Atomic int64_t lost_until_ms; /* until then, values may come for loads that only a failed node knew */
-    /* For keys with a rule: how many changes there were, and the number of the last change of each key, by
-     * its hash. If two keys share a place, a value may be refused for nothing. */
-    _Atomic uint64_t time, flushed, changed[FETCHING_CHANGES];
+    _Atomic int64_t lost_until_ms;  /* until then, values may come for loads that only a failed node knew */
+    _Atomic uint64_t time, flushed; /* `time` counts the changes of keys with a rule */
+    /* Keys share these places. A value may be refused for nothing if two other keys of its place change. */
+    struct fetching_changes {
+        _Atomic uint64_t last, others; /* time << 8 | tag of the last change, and the last with another tag */
+    } changed[FETCHING_CHANGES];
     struct recent_keys deleted;
 };
 
@@ -229,37 +232,37 @@ static inline uint64_t fetching_time(const struct fetching *fetching)
 {
     return atomic_load_explicit(&fetching->time, memory_order_acquire);
 }
-static inline uint64_t fetching_next_time(struct fetching *fetching)
+/* Returns the byte for a key. It is never 0. */
+static inline uint32_t fetching_tag(uint64_t key)
 {
-    return atomic_fetch_add_explicit(&fetching->time, 1, memory_order_acq_rel) + 1;
+    return (uint8_t)(key >> 32) != 0 ? (uint8_t)(key >> 32) : 1;
 }
 /* Call this when the key was changed or deleted. */
 static inline void fetching_changed(struct fetching *fetching, uint64_t key)
 {
-    atomic_store_explicit(&fetching->changed[key % FETCHING_CHANGES], fetching_next_time(fetching),
-                          memory_order_release);
+    struct fetching_changes *place = &fetching->changed[key % FETCHING_CHANGES];
+    uint64_t last = place->last, tag = fetching_tag(key);
+
+    do
+        atomic_max(&place->others, (uint8_t)last != tag ? last : 0);
+    while (!atomic_compare_exchange_weak(&place->last, &last, ++fetching->time << 8 | tag));
 }
 /* Returns true if the key has changed since fetching_time() returned `time`. */
 static inline bool fetching_has_changed(const struct fetching *fetching, uint64_t key, uint64_t time)
 {
-    return atomic_load_explicit(&fetching->changed[key % FETCHING_CHANGES], memory_order_acquire) > time ||
-           atomic_load_explicit(&fetching->flushed, memory_order_acquire) > time;
+    const struct fetching_changes *place = &fetching->changed[key % FETCHING_CHANGES];
+    uint64_t last = place->last, change = (uint8_t)last == fetching_tag(key) ? last : place->others;
+
+    return change >> 8 > time || fetching->flushed > time;
 }
 /* Call this when all keys were deleted at the same time. */
 static inline void fetching_flushed(struct fetching *fetching)
 {
-    atomic_store_explicit(&fetching->flushed, fetching_next_time(fetching), memory_order_release);
+    atomic_max(&fetching->flushed, ++fetching->time);
     atomic_fetch_add_explicit(&fetching->flushes, 1, memory_order_release);
     forgotten_flushed(fetching->forgotten);
 }
 
-/* Returns the byte for a key. It is never 0. */
-static inline uint32_t fetching_tag(uint64_t key)
-{
-    uint32_t tag = (uint32_t)(key >> 32) & 0xff;
-
-    return tag != 0 ? tag : 1;
-}
 /* Returns false if no client loads this key. The result may be true by chance. This takes no lock, and reads
  * 4 bytes, so that ordinary writes stay fast. */
 static inline bool fetching_knows(const struct fetching *fetching, uint64_t key)

@@ -517,6 +517,24 @@ static void a_flush_overtakes_all_fetches(void **state)
     assert_false(is_new(1, 5));
 }
 
+static void a_change_of_one_other_key_in_the_same_place_does_not_count(void **state)
+{
+    const uint64_t key = UINT64_C(1) << 32, second = 2 * key, third = 3 * key;
+    uint64_t before = fetching_time(fetching), since_change;
+
+    (void)state;
+    fetching_changed(fetching, key);
+    since_change = fetching_time(fetching);
+    for (int i = 0; i < 3; i++) {
+        assert_true(fetching_has_changed(fetching, key, before));
+        assert_false(fetching_has_changed(fetching, key, since_change));
+        fetching_changed(fetching, second);
+    }
+    fetching_changed(fetching, third);
+    assert_true(fetching_has_changed(fetching, key, before));
+    assert_true(fetching_has_changed(fetching, second, since_change));
+}
+
 /* Who drops a group of keys says that they are copies. The name of a tag comes only with the value. */
 static void a_value_is_refused_if_its_group_was_dropped_since_the_miss(void **state)
 {
@@ -782,6 +800,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_growing_crowd_is_not_taken_for_a_small_pool, setup, teardown),
         cmocka_unit_test_setup_teardown(a_value_after_a_delete_by_the_same_client_is_new, setup, teardown),
         cmocka_unit_test_setup_teardown(values_are_stored_again_when_old_fetches_are_over, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_change_of_one_other_key_in_the_same_place_does_not_count, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(a_flush_overtakes_all_fetches, setup, teardown),
         cmocka_unit_test_setup_teardown(a_value_is_refused_if_its_group_was_dropped_since_the_miss, setup,
                                         teardown),
