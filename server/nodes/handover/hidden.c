@@ -98,3 +98,16 @@ uint64_t hidden_count(struct server *server, bool is_kept)
     }
     return items;
 }
+
+uint64_t hidden_count_copies(struct server *server, unsigned owner)
+{
+    uint64_t items = 0;
+
+    for (unsigned db = 0; db < STORE_DATABASES_MAX; db++) {
+        uint8_t hidden = hidden_find(server, owner, db, false);
+
+        if (hidden != 0)
+            items += store_db_count(server->store, hidden).items;
+    }
+    return items;
+}

@@ -45,5 +45,7 @@ void hidden_release(struct server *server, unsigned owner);
 bool hidden_include(const struct server *server, unsigned owner, struct aside_keys *keys);
 /* Returns how many items all replicas have in their databases of this kind. */
 uint64_t hidden_count(struct server *server, bool is_kept);
+/* Returns how many cache keys one replica has. */
+uint64_t hidden_count_copies(struct server *server, unsigned owner);
 
 #endif

@@ -145,10 +145,11 @@ bool standby_replicates(const struct server *server, struct slice name)
     return named;
 }
 
-static bool is_worth_a_copy(const struct worker *w, uint8_t state, instant expires)
+/* A marked item always needs its copy, because it keeps the mark if its life is prolonged. */
+static bool is_worth_a_copy(const struct worker *w, uint8_t state, instant expires, bool is_marked)
 {
     return (state & ~(unsigned)(ITEM_FILTER | ITEM_COLLECTION)) == 0 &&
-           (expires.ms == 0 || expires.ms - w->now.ms >= SHORT_MS);
+           (is_marked || expires.ms == 0 || expires.ms - w->now.ms >= SHORT_MS);
 }
 
 static bool awaits_search(const struct async_copy *c, unsigned granule)
@@ -182,14 +183,14 @@ static void choose(void *arg, const struct scan_item *item)
     struct async_copy *c = w->server->standby->async_copy;
     unsigned granule;
 
-    if (!is_worth_a_copy(w, item->state, item->expires) || !is_cache_key(w, item->db, item->key) ||
-        !standby_replicates(w->server, item->key))
+    if (!is_worth_a_copy(w, item->state, item->expires, item->copied) ||
+        !is_cache_key(w, item->db, item->key) || !standby_replicates(w->server, item->key))
         return;
     granule = granule_of(w, item->key);
     if (postpone_if_unserved(w, c, granule))
         return;
     s->tally.all++;
-    if (item->copied && !s->copies_all && !awaits_search(c, granule))
+    if (item->copied && !s->copies_all && c->awaited[granule] != c->last_begun)
         s->tally.copies++;
     else
         out_commit(&s->names,
@@ -200,11 +201,12 @@ static bool copy(struct worker *w, uint8_t db, struct slice name, bool even_if_m
 {
     struct key key = store_key_in(w->server->store, db, name);
     struct store_edit e;
-    bool copied;
+    bool is_marked, copied;
 
     store_edit_begin(w->server->store, w->exec.local, &key, w->now, &e);
-    copied = e.found && is_worth_a_copy(w, e.state, e.expires) && e.herd.token == 0 &&
-             (even_if_marked || !store_edit_is_copied(&e)) && journal_copy(w->server->journal, &e);
+    is_marked = e.found && store_edit_is_copied(&e);
+    copied = e.found && is_worth_a_copy(w, e.state, e.expires, is_marked) && e.herd.token == 0 &&
+             (even_if_marked || !is_marked) && journal_copy(w->server->journal, &e);
     if (copied)
         w->server->standby->async_copy->allowed_bytes -= (int64_t)(name.len + e.stored.len);
     store_edit_end(&e);
@@ -424,10 +426,11 @@ static bool add_copies(struct server *server, const struct feed *standby_node, u
     struct async_copy *c = server->standby->async_copy;
     LOCKED(&c->lock);
     uint64_t lacks = standby_node->lacks > c->forgiven ? standby_node->lacks - c->forgiven : 0;
+    uint64_t sent = c->tally.copies > lacks ? c->tally.copies - lacks : 0;
 
     sum->all += c->tally.all + (stored > c->stored ? stored - c->stored : 0) +
                 (journal_committed(server->journal) < c->group);
-    sum->copies += c->tally.copies > lacks ? c->tally.copies - lacks : 0;
+    sum->copies += sent < standby_node->copies ? sent : standby_node->copies;
     return c->is_counted && c->session == standby_node->session;
 }
 

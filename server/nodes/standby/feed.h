@@ -53,6 +53,7 @@ struct feed {
     int64_t waits_ms, sent_ms, round_trip_ms, aged_ms;
     int64_t ahead_ms; /* the standby's clock of items is at least this far ahead of this node's */
     uint64_t lacks;   /* copies for which the standby had no room */
+    uint64_t copies;  /* that it has, or FEED_UNCOUNTED */
     bool is_full;
     unsigned clock_samples_left; /* before the full sync is sent */
     unsigned features;           /* of the standby: enum feed_feature */

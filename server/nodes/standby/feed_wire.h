@@ -15,7 +15,7 @@
  * and the last time that it has read. After a reconnect, the holder resumes after that number.
  *
  *   STATUS     1 enum feed_status   1 whether it wants no more copies   8 copies for which it had no room
- *              [1 enum feed_feature]
+ *              [1 enum feed_feature   [8 copies that it has, or FEED_UNCOUNTED]]
  *   MANIFEST   4 fence count   8 host   1 is_second, then for each granule with an entry:
  *              2 granule   8 number   8 founder   4 transfers   1 has_items   28 source   28 recipient
  *              [2 FLUSHES_FOLLOW, then for each flushed database: 1 database   128 a bit for each granule]
@@ -48,7 +48,8 @@ enum feed_status {
 
 enum feed_feature { FEED_KNOWS_FLUSHES = 1 };
 
-enum { FEED_HEAD = 33, FEED_STATUS_BYTES = 10 };
+enum { FEED_HEAD = 33, FEED_STATUS_BYTES = 10, FEED_LONG_STATUS_BYTES = 19 };
+#define FEED_UNCOUNTED UINT64_MAX
 
 struct feed_message {
     enum feed_kind kind;

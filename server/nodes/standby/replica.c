@@ -25,6 +25,7 @@ enum {
     TICK_MS = 100,
     MEASURE_MS = 1000,
     FREEING_MS = 2000,
+    REFILL_MS = 300000,     /* evicted copies are sent again at most once in this time */
     CLAIM_LEASES = 6,       /* after a holder's death, its granules are claimed within this time */
     UNCONNECTED_MS = 10000, /* by then, a holder that is alive has fenced this standby */
     SILENT_MS = 120000,     /* the same if its end of the connection may have gone unnoticed */
@@ -135,6 +136,30 @@ static void shed_one(struct replicas *all)
         victim->unwanted_ms = clock_items().ms;
 }
 
+/* A holder does not learn which copies are evicted. So it is told how many are left, until it has sent them
+ * again. It does so only when there is plenty of room, or else they would evict other items. */
+static void count_copies(struct replicas *all, const struct store_stats *stats)
+{
+    bool has_evicted = stats->evicted != all->evicted;
+    bool has_room = !has_evicted && stats->value_bytes < stats->capacity_bytes / 2;
+
+    all->evicted = stats->evicted;
+    for (struct replica *replica = all->all; replica < all->all + HIDDEN_REPLICAS; replica++) {
+        struct replica_copies *c = &replica->copies;
+
+        c->needs_refill |= has_evicted;
+        if (c->needs_refill && has_room && all->measured_ms >= c->refill_ends_ms) {
+            c->needs_refill = false;
+            c->refills++;
+            c->refill_ends_ms = all->measured_ms + REFILL_MS;
+        }
+        if (c->needs_refill || all->is_full || all->measured_ms < c->refill_ends_ms)
+            c->count = hidden_count_copies(all->server, replica->owner);
+        else
+            c->count = FEED_UNCOUNTED;
+    }
+}
+
 /* The node's own keys have priority, so this may delete a replica. */
 static void measure(struct replicas *all, bool must_shed)
 {
@@ -145,6 +170,7 @@ static void measure(struct replicas *all, bool must_shed)
     store_stats(server->store, &stats);
     all->is_full = stats.value_bytes >= stats.capacity_bytes / 10 * 9 &&
                    hidden_count(server, false) * FULL_PART > stats.items;
+    count_copies(all, &stats);
     if (is_freeing(all) ||
         (kept <= kept_bytes_limit(server, &stats) && !(must_shed && hidden > stats.capacity_bytes / 64)))
         return;
@@ -226,7 +252,7 @@ static void close_feed_conn(struct feed_conn *in)
 static bool put_status(struct feed_conn *in, enum feed_status status)
 {
     const struct replica *replica = in->replica;
-    const size_t bytes = FEED_STATUS_BYTES + 1;
+    const size_t bytes = FEED_LONG_STATUS_BYTES;
     struct feed_message m = {
         FEED_STATUS, replica != NULL ? replica->applied : 0, clock_items().ms, in->read_ms, {NULL, bytes}};
     uint8_t *to;
@@ -234,8 +260,10 @@ static bool put_status(struct feed_conn *in, enum feed_status status)
     feed_put_head(&in->wire.out, &m);
     to = number_put(out_room(&in->wire.out, bytes), status, 1);
     to = number_put(to, in->replicas->is_full, 1);
-    to = number_put(to, replica != NULL ? replay_report(replica->replay).copies_refused : 0, 8);
-    out_commit(&in->wire.out, number_put(to, FEED_KNOWS_FLUSHES, 1));
+    to = number_put(
+        to, replica != NULL ? replay_report(replica->replay).copies_refused + replica->copies.refills : 0, 8);
+    to = number_put(to, FEED_KNOWS_FLUSHES, 1);
+    out_commit(&in->wire.out, number_put(to, replica != NULL ? replica->copies.count : FEED_UNCOUNTED, 8));
     return feed_wire_send(&in->wire);
 }
 
@@ -304,6 +332,7 @@ static struct replica *begin_replica(struct replicas *all, const struct node_pro
     replica->holder = *holder;
     replica->session = session;
     replica->applied = 0;
+    replica->copies = (struct replica_copies){.count = FEED_UNCOUNTED};
     replica->has_guests_to_adopt = replica->is_superseded = false;
     replica->unwanted_ms = replica->spare_ms = 0;
     replica->needed_ms = clock_ticks_ms();

@@ -44,6 +44,14 @@ struct replica {
 
     struct missed_expiries expiries;
 
+    /* About the cache keys; see count_copies(). Only for the standby's thread. */
+    struct replica_copies {
+        uint64_t count;   /* or FEED_UNCOUNTED */
+        uint64_t refills; /* each is reported like a refused copy, so that the holder sends all again */
+        int64_t refill_ends_ms;
+        bool needs_refill;
+    } copies;
+
     /* ---- replica_aside.c ---- */
     struct {
         bool is_followed;                  /* `losses` is valid */
@@ -80,6 +88,7 @@ struct replicas {
     _Atomic bool is_brought[GRANULES_MAX]; /* the control thread is about to end its promotion */
     _Atomic bool has_promotions;
     _Atomic bool must_shed, is_full;
+    uint64_t evicted;                   /* the store's counter at the last look */
     _Atomic uint64_t copies, prolonged; /* not counted by a worker yet */
 
     struct loop_source source; /* of the eventfd */
