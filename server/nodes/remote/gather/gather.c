@@ -165,6 +165,14 @@ static bool is_in_a_hurry(struct session *s)
     return g->keys > 0 && !is_before(w->steady, g->hurry_at);
 }
 
+/* Returns true if the node has said before that it has no leases. It is not busy then, even if it is late. */
+static bool is_still_cut_off(const struct gather *g, const struct ask *p)
+{
+    bool is_known = node_id_equals(&p->to, &g->cut_off_node);
+
+    return p->end == CALL_REFUSED ? p->cut_off || is_known : p->cut_off && is_known;
+}
+
 /* Gives the request new time if it had to wait at the other node, or if that node was busy or had no room
  * for it. If a node was busy for too long, the whole request ends. If a third node has asked in vain, the
  * wait there was the request's own time. */
@@ -174,8 +182,7 @@ static void set_time(struct worker *w, struct gather *g, const struct ask *p)
 
     if (gather_is_busy(g))
         g->deadline = w->steady;
-    else if (((p->through || g->is_hasty) && p->end == CALL_LOST) ||
-             ((p->end == CALL_REFUSED || p->cut_off) && node_id_equals(&p->to, &g->cut_off_node)))
+    else if (((p->through || g->is_hasty) && p->end == CALL_LOST) || is_still_cut_off(g, p))
         return;
     else if (is_before(g->deadline, p->deadline))
         g->outage_deadline = g->deadline = p->deadline;
