@@ -76,7 +76,7 @@ static bool voter_is_gone(const struct cluster *c, unsigned v)
     if (r == NULL)
         return c->leases->heard[v].is_forgotten || !(record->voter[v].sets & VOTER_NOW);
     next = successor_of(c, r);
-    return next != NULL && adverts_say(c, next, NODE_MAY_SUBSTITUTE) &&
+    return next != NULL && adverts_say(c, next, NODE_MAY_SUBSTITUTE) && /* and it was no voter before: */
            !((sets->old != 0 ? sets->old : sets->now) >> voters_find(record, &next->id) & 1);
 }
 

@@ -75,7 +75,7 @@ static void keep_watch_look(const struct store *store, struct store_local *local
 static bool counts(const struct store *store, const struct key *key)
 {
     if (key->db == DATABASE_OF_NOTHING && key->db >= store->kept.hidden_from)
-        return false;
+        return false; /* it has the number of a hidden database, but is always empty */
     if (store_keeps(store, key->db, key_slice(key)))
         return true;
     return store_has_moves(store) &&

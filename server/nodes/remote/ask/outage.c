@@ -141,7 +141,7 @@ bool outage_allows_attempt(const struct exec *x, enum outage outage, uint16_t no
 
 bool outage_is_worth_asking(const struct exec *x, uint16_t node)
 {
-    return !link_is_bad(links_to(x->worker->links, node)) || !wait_budget_is_spent(x);
+    return !wait_budget_is_spent(x) || !link_is_bad(links_to(x->worker->links, node));
 }
 
 static int64_t silence_max_ms(const struct exec *x)
