@@ -59,7 +59,7 @@ struct sum {
     int64_t number;
     size_t keys; /* for RANDOMKEY: how many nodes have any */
     struct out bytes;
-    bool answered, valid;
+    bool answered, valid, refused;
 };
 
 /* For RANDOMKEY: each node that has keys has the same chance. */
@@ -109,14 +109,15 @@ static void on_answer(void *arg, struct call *call, const struct call_answer *an
 
     (void)call;
     a->sum->answered = true;
+    a->sum->refused = answer->end == CALL_REFUSED;
     a->sum->valid = answer->end == CALL_ANSWERED &&
                     (a->kind == EVERYWHERE_GATHERED ? gather_add_reply(a->x, gather_of(a->x), answer->bytes)
                                                     : add(a->sum, a->kind, answer->bytes));
 }
 
 /* Returns false if the node does not answer. */
-static bool ask(struct exec *x, uint16_t member, enum everywhere_kind kind, const struct request *rq,
-                struct sum *s)
+static bool ask_once(struct exec *x, uint16_t member, enum everywhere_kind kind, const struct request *rq,
+                     struct sum *s)
 {
     struct asked_now asked = {x, kind, s};
     struct call_options o = {.kind = PEER_REQUEST,
@@ -130,12 +131,19 @@ static bool ask(struct exec *x, uint16_t member, enum everywhere_kind kind, cons
     struct link *l = links_to(x->worker->links, member);
     struct call *call = l != NULL && l->state == LINK_UP ? call_begin(x->worker, member, rq, &o) : NULL;
 
-    s->answered = s->valid = false;
+    s->answered = s->valid = s->refused = false;
     if (call == NULL)
         return false;
     if (!link_answers_now(l, call, MAX_WAIT_MS) && !s->answered)
         call_forget(&call);
     return s->valid;
+}
+
+/* A question that was refused as late has corrected both clocks, so the second one is in time. */
+static bool ask(struct exec *x, uint16_t member, enum everywhere_kind kind, const struct request *rq,
+                struct sum *s)
+{
+    return ask_once(x, member, kind, rq, s) || (s->refused && ask_once(x, member, kind, rq, s));
 }
 
 static void write_sum(enum everywhere_kind kind, const struct sum *s, struct out *reply)
