@@ -342,6 +342,8 @@ static void worker_tick(struct worker *w)
     moving_tick(w);
     sentinel_tick(w);
     move_tick(w);
+    if (w->links != NULL)
+        links_tick(w->links);
     if (w->index != 0) {
         listeners_stand_in(w);
     } else {

@@ -85,8 +85,8 @@ bool joint_node(struct worker *w, uint16_t *node)
     return true;
 }
 
-/* Returns true if this node has had no contact with the holder for longer than a request waits. A link that
- * nobody needs stays down, so an attempt to connect must have failed lately. */
+/* Returns true if this node has had no contact with the holder for longer than a request waits. This worker
+ * may have been frozen, so an attempt to connect must have failed lately. */
 static bool is_out_of_reach(struct worker *w, uint16_t holder)
 {
     int64_t timeout = option_live(w->exec.options, cluster_forward_timeout);

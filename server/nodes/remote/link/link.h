@@ -6,7 +6,7 @@
  * call.h.
  *
  * Rules:
- * 1. If a connection fails, the next attempt is made when a request needs the link, but not before 20 ms have
+ * 1. If a connection fails, the next attempt is made by a request or a tick, but not before 20 ms have
  *    passed. The time between two attempts doubles with each failure, up to 500 ms. New routes end it.
  * 2. When a link ends, calls of which no byte was sent end as CALL_UNSENT, all others as CALL_LOST.
  * 3. A link has one timer for all its calls. It fires at the earliest deadline, and then all calls are
@@ -141,6 +141,7 @@ struct link {
     bool had_error;       /* a script has got an error from this connection; link_now.c */
     struct timer timer;   /* for the calls; during the handshake, for the handshake */
     instant greeted;      /* when HELLO was sent */
+    instant time_asked;   /* when links_tick() last asked for the other node's time */
     instant connects;     /* when the node began to connect */
     instant retry_at;     /* earliest time for the next attempt to connect, in the state LINK_DOWN */
     unsigned retry_ms;
@@ -255,6 +256,9 @@ void links_send(struct links *links);
  * process ends, its links close, so some other nodes notice this at once even if the cluster is idle. One
  * worker calls this regularly. */
 void links_keep(struct links *links);
+/* Keeps idle links ready for requests that cannot be repeated, like PUBLISH or the questions of a script:
+ * connects failed links again, and renews vague estimates of clocks. Each worker calls this regularly. */
+void links_tick(struct links *links);
 /* Returns true if links_turn() has something to do. */
 static inline bool links_wait(const struct links *links)
 {

@@ -18,6 +18,7 @@
 #include "server/nodes/remote/link/notice.h"
 
 enum { KEPT = 8 /* number of links that are kept although no request needs them */ };
+enum { CLOCK_WAIT_MS = 30000 /* so that the link to a busy node does not count as silent */ };
 
 /* ---- finding a link ---- */
 
@@ -256,6 +257,37 @@ void links_keep(struct links *links)
     count = routes->view->member_count;
     for (size_t i = 1; i <= KEPT && i < count; i++)
         (void)links_to(links, (uint16_t)((routes->self + i) % count));
+}
+
+/* Each answer contains the other node's time. An empty CALL_IN has no effect, and waits for no script. */
+static void ask_for_time(struct link *l, uint16_t member)
+{
+    struct worker *w = l->links->worker;
+
+    if (is_before(l->clock.heard, l->time_asked) && since(w->steady, l->time_asked).ms < CLOCK_WAIT_MS)
+        return; /* the last question is still open */
+    l->time_asked = w->steady;
+    (void)call_message(w, member, (struct slice){0},
+                       &(struct call_options){.kind = PEER_CALL_IN, .max_wait_ms = CLOCK_WAIT_MS});
+}
+
+void links_tick(struct links *links)
+{
+    const struct worker *w = links->worker;
+    const struct view *view = w->routes.routes != NULL ? w->routes.routes->view : NULL;
+
+    for (struct link *l = links->by_node; view != NULL && l != NULL; l = l->hh.next) {
+        bool has_failed = l->state == LINK_DOWN && l->down_since_ms != 0;
+        bool needs_time = l->state == LINK_UP && peer_clock_is_vague(&l->clock, w->steady);
+        uint16_t member = has_failed || needs_time ? view_find(view, &l->node) : NOBODY;
+
+        if (!view_lives(view, member))
+            continue;
+        if (has_failed)
+            (void)links_make(links, member);
+        else
+            ask_for_time(l, member);
+    }
 }
 
 void links_turn(struct links *links)

@@ -9,8 +9,8 @@
  * Rules:
  * 1. The estimate is never ahead of the other clock. The reported time was on its way for a while, and the
  *    two clocks drift apart. So the longer ago the last report was, the more is subtracted.
- * 2. So after an hour without requests, the other node may refuse a request as late although it is in
- *    time. Its answer contains the time of its clock, and the request is sent again.
+ * 2. So the other node may refuse a request as late although it is in time. Its answer contains the time of
+ *    its clock, and the request is sent again. Not all requests can be, so idle links renew the estimate.
  * 3. An answer is never taken for younger than it is. This needs a second estimate, which is never behind the
  *    other clock. It comes from the question that reached the other node fastest, because no node answers a
  *    question before it was sent. */
@@ -22,7 +22,9 @@
 enum {
     /* the clocks drift by at most 1 ms in this many ms: twice the correction that the system allows */
     PEER_CLOCK_DRIFT = 1000,
-    PEER_CLOCK_FRESH_MS = 1000
+    PEER_CLOCK_FRESH_MS = 1000,
+    PEER_CLOCK_RENEW_MS = 100 * PEER_CLOCK_DRIFT,
+    PEER_CLOCK_SLOW_MS = 500
 };
 
 struct peer_clock {
@@ -36,6 +38,13 @@ struct peer_clock {
 static inline bool peer_clock_is_old(const struct peer_clock *c, instant steady)
 {
     return since(steady, c->heard).ms >= PEER_CLOCK_FRESH_MS;
+}
+
+/* Returns true if the estimate may be far behind, because the last report is very old or was read late. */
+static inline bool peer_clock_is_vague(const struct peer_clock *c, instant steady)
+{
+    return since(steady, c->heard).ms >= PEER_CLOCK_RENEW_MS ||
+           (peer_clock_is_old(c, steady) && (int32_t)(c->ahead_max - c->ahead) > PEER_CLOCK_SLOW_MS);
 }
 
 /* Stores the time that the other node has reported. `steady` must have been read after the report arrived. */
