@@ -122,6 +122,7 @@ static bool receive_some(struct link *l)
 bool link_answers_now(struct link *l, const struct call *call, int64_t max_ms)
 {
     int64_t until = clock_ticks_ms() + max_ms, left = max_ms;
+    instant script_time = l->links->worker->exec.now;
     uint32_t id = call->id;
     bool is = false;
 
@@ -138,7 +139,8 @@ bool link_answers_now(struct link *l, const struct call *call, int64_t max_ms)
         (void)poll(&fd, 1, call->silence_ms != 0 && left > CONTROL_PING_MS ? CONTROL_PING_MS : (int)left);
         left = until - clock_ticks_ms();
     }
-    link_touch(l); /* so that the kept bytes are handled in the next turn */
+    l->links->worker->exec.now = script_time; /* no key may expire in the middle of a script */
+    link_touch(l);                            /* so that the kept bytes are handled in the next turn */
     return is;
 }
 
