@@ -45,7 +45,7 @@ enum call_end {
     CALL_UNSENT,   /* there was no link, and no byte of the call was sent */
     /* the call was sent, but then the link broke or the time ran out: the request may have been executed */
     CALL_LOST,
-    CALL_REFUSED,  /* too many calls are unfinished on this node or on the other one; not executed */
+    CALL_REFUSED,  /* not executed: it came too late, or one of the nodes has too many unfinished calls */
     CALL_TOO_LONG, /* executed, but the reply is longer than client-output-buffer-limit */
     /* like CALL_LOST, but the other node lives: it was busy for longer than cluster-busy-timeout */
     CALL_BUSY,

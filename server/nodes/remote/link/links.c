@@ -18,7 +18,8 @@
 #include "server/nodes/remote/link/notice.h"
 
 enum { KEPT = 8 /* number of links that are kept although no request needs them */ };
-enum { CLOCK_WAIT_MS = 30000 /* so that the link to a busy node does not count as silent */ };
+enum { IDLE_RETRY_MAX_MS = 4000 };
+enum { CLOCK_WAIT_MS = 90000 /* so that the link to a busy node does not count as silent */ };
 
 /* ---- finding a link ---- */
 
@@ -271,19 +272,30 @@ static void ask_for_time(struct link *l, uint16_t member)
                        &(struct call_options){.kind = PEER_CALL_IN, .max_wait_ms = CLOCK_WAIT_MS});
 }
 
+/* A failed attempt delays the next one of a request, and may cause a suspicion or a warning. So without new
+ * routes, the pause is as long as the link had been down before it. */
+static bool is_due_for_retry(const struct link *l, instant now)
+{
+    int64_t pause_ms = since(now, l->connects).ms;
+
+    return l->state == LINK_DOWN && l->down_since_ms != 0 &&
+           (l->retry_at.ms == 0 || pause_ms >= IDLE_RETRY_MAX_MS ||
+            pause_ms >= l->connects.ms - l->down_since_ms);
+}
+
 void links_tick(struct links *links)
 {
     const struct worker *w = links->worker;
     const struct view *view = w->routes.routes != NULL ? w->routes.routes->view : NULL;
 
     for (struct link *l = links->by_node; view != NULL && l != NULL; l = l->hh.next) {
-        bool has_failed = l->state == LINK_DOWN && l->down_since_ms != 0;
+        bool retries = is_due_for_retry(l, w->steady);
         bool needs_time = l->state == LINK_UP && peer_clock_is_vague(&l->clock, w->steady);
-        uint16_t member = has_failed || needs_time ? view_find(view, &l->node) : NOBODY;
+        uint16_t member = retries || needs_time ? view_find(view, &l->node) : NOBODY;
 
         if (!view_lives(view, member))
             continue;
-        if (has_failed)
+        if (retries)
             (void)links_make(links, member);
         else
             ask_for_time(l, member);
