@@ -72,9 +72,7 @@ struct cluster_kept *cluster_keep(struct cluster *c)
 
     if (!cluster_will_save(c) || (k = calloc(1, cluster_kept_bytes(granules_of(c)))) == NULL)
         return NULL;
-    /* The last record is in the state file now, or this node has none. */
-    if (l->voter.list != l->memory.list)
-        voter_adopt(&l->voter, l->memory.list, voters_are_joint(&l->memory.record));
+    cluster_remembered(c, l->saves); /* the last record is in the state file now, or this node has none */
     k->id = c->self;
     k->granules = granules_of(c);
     k->list = l->voter.list;

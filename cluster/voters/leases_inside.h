@@ -81,6 +81,7 @@ struct leases {
     struct recalled_place recalled;
     /* The rest is used only if this node is strict. */
     struct serving_lease_terms terms;
+    bool is_outsider; /* the record is joint, and this node is not among the old voters */
     /* True if this node serves only what the voters allow. Until all nodes are strict, this node asks the
      * voters, but serves without their permission. */
     bool bound;

@@ -36,7 +36,7 @@ static bool is_current(const struct cluster *c, const struct vote_sector *s)
     if (s->granules != granules_of(c) || s->record == 0)
         return false;
     return s->list == l->list ||
-           (s->record + 1 == l->record.number && l->record.number % VOTERS_LOST_STEP != 0);
+           (s->record + 1 == l->record.number && l->record.number % VOTERS_LOST_STEP != 0 && !l->is_outsider);
 }
 
 static void restore_sector(struct cluster *c, const struct vote_sector *s)

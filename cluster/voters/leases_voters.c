@@ -99,6 +99,8 @@ void cluster_remembered(struct cluster *c, uint64_t save)
     l->saved = save;
     if (l->voter.list == l->memory.list)
         return;
+    if (l->is_outsider)
+        voter_forget(&l->voter); /* entries from an earlier time as a voter would keep the holders out */
     voter_adopt(&l->voter, l->memory.list, voters_are_joint(&l->memory.record));
     if (voters_only_get_ids(&l->memory.record))
         voter_keep_vouches(&l->voter);
@@ -144,6 +146,7 @@ static void set_terms(struct cluster *c)
     l->list = list_of(c, &l->record);
     l->terms.voters = l->record.count;
     l->terms.sets = voters_sets(&l->record);
+    l->is_outsider = l->terms.sets.old && !(l->terms.sets.old >> voters_find(&l->record, &c->self) & 1);
     l->terms.lost_epochs = l->record.number / VOTERS_LOST_STEP * VOTERS_LOST_STEP;
 }
 

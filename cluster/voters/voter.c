@@ -406,10 +406,9 @@ bool voter_renew(struct voter_state *s, uint64_t asker, uint64_t marks, int64_t 
 void voter_release(struct voter_state *s, uint64_t asker, unsigned granule,
                    const struct data_epoch *data_epoch)
 {
-    struct grant_entry *e;
+    struct grant_entry *e = &s->entries[granule];
 
     CHECK(granule < s->granules);
-    e = &s->entries[granule];
     if (e->holder == asker && data_epoch_compare(&e->data_epoch, data_epoch) == 0) {
         e->until_us = e->before_us;
         e->held = false;
@@ -420,10 +419,9 @@ void voter_release(struct voter_state *s, uint64_t asker, unsigned granule,
 void voter_withdraw(struct voter_state *s, uint64_t asker, unsigned granule,
                     const struct data_epoch *data_epoch, int64_t now)
 {
-    struct grant_entry *e;
+    struct grant_entry *e = &s->entries[granule];
 
     CHECK(granule < s->granules);
-    e = &s->entries[granule];
     if (e->claim_us == 0 || e->holder != asker || data_epoch_compare(&e->data_epoch, data_epoch) != 0)
         return;
     end_takeover(s, e->former.holder, asker);

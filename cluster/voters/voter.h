@@ -195,7 +195,7 @@ void voter_keep_vouches(struct voter_state *);
 
 /* Forgets all entries, and is silent as after a start. */
 void voter_start_over(struct voter_state *, int64_t now_us);
-/* Forgets all entries before the first answer. */
+/* Forgets all entries before the first answer, or when the node joins the voters again. */
 void voter_forget(struct voter_state *);
 
 struct vote voter_vote(const struct voter_state *, unsigned granule);

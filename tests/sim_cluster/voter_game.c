@@ -766,6 +766,11 @@ void game_restarts_voter(struct game *g, unsigned voter)
         recall(g, voter, &p->file);
 }
 
+static bool is_outsider(const struct game *g, unsigned voter, uint64_t record)
+{
+    return g->record[record].old != 0 && !(g->record[record].old >> voter & 1);
+}
+
 static void start_with_votes(struct game *g, unsigned voter)
 {
     struct game_place *p = &g->place[voter];
@@ -773,7 +778,8 @@ static void start_with_votes(struct game *g, unsigned voter)
     start_voter(g, voter, p->is_substitute ? p->absent_list : p->voter.list);
     p->is_substitute = false;
     p->voter.is_durable = p->voter.is_dirty = p->written.is_valid;
-    if (p->written.is_valid && (p->written.list + 1 >= p->voter.list || g->mistake == VOTES_OF_ANY_RECORD))
+    if (p->written.is_valid && (p->written.list + !is_outsider(g, voter, p->voter.list) >= p->voter.list ||
+                                g->mistake == VOTES_OF_ANY_RECORD))
         voter_restore(&p->voter, 0, &p->written.vote, p->written.list != p->voter.list);
     voter_check(&p->voter);
 }
@@ -878,6 +884,8 @@ void game_voter_gets(struct game *g, unsigned voter, unsigned record)
     if (record <= p->voter.list)
         return;
     SAY("voter %u gets record %u", voter, record);
+    if (is_outsider(g, voter, record) && g->mistake != OLD_VOUCHES)
+        voter_forget(&p->voter);
     voter_adopt(&p->voter, record, g->record[record].old != 0);
     if (record == 1 && g->record[1].old == g->record[1].now)
         voter_keep_vouches(&p->voter);
