@@ -64,7 +64,8 @@ static bool close_replica(struct server *server, const struct node_process *dead
     LOCKED(&server->standby->replicas->lock);
     struct replica *replica = find(server->standby->replicas, dead, false);
 
-    if (replica == NULL || replica->is_applying ||
+    /* A superseded replica may outlive the newer one, but it is still outdated. */
+    if (replica == NULL || replica->is_superseded || replica->is_applying ||
         replica->manifest->granules[granule].data_epoch.number == 0)
         return false;
     if (replica->state == REPLICA_OPEN || replica->spare_ms != 0) {
