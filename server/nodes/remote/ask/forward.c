@@ -378,6 +378,16 @@ static bool stays_unsent(const struct exec *x, const struct forward *f, const st
     return hurries && (blocks || !(flags_of(e) & CMD_WRITE));
 }
 
+/* A write whose wait for a fill has timed out still has to be executed. If it now waits for something else,
+ * withdrawing it gains nothing, and its outcome is unknown if the other node has passed it on. */
+static bool must_end_wait_there(const struct exec *x, const struct forward *f, const struct entry *e)
+{
+    bool is_plain_write = (flags_of(e) & CMD_WRITE) && !(e->command->flags & CMD_BLOCKING);
+
+    return f->ask->waits_there && queue_is_in_a_hurry(x->worker, x->session, e->command) &&
+           (!is_plain_write || f->ask->call->yields || x->worker->finishing);
+}
+
 /* An older node would take a hint for an ordinary delete. */
 static bool would_lose_guard(const struct exec *x, uint16_t node)
 {
@@ -453,7 +463,7 @@ enum forward_verdict forward_request(struct exec *x, struct entry *e, const stru
     if (!is_new && !is_open(x, f, e)) {
         if (f->ask->state != ASK_SENT)
             return give_reply(x, e);
-        if (f->ask->waits_there && queue_is_in_a_hurry(x->worker, x->session, e->command))
+        if (must_end_wait_there(x, f, e))
             call_hurry(f->ask->call); /* the other node may have taken an element for it at this moment */
         queue_wait(x);
         return FORWARD_DONE;
