@@ -291,6 +291,8 @@ bool calls_parked(struct link *l, const struct peer_header *h)
     span grace = {option_live(w->exec.options, cluster_forward_timeout)};
     uint32_t ms = h->time_ms;
 
+    if (c != NULL && c->abandoned) /* the first FORGET may only have ended a wait for a fill */
+        say_forget(l, c->id);
     if (c == NULL || c->abandoned)
         return true;
     if (c->forgotten) { /* the call was forgotten before this node knew that the request waits */
