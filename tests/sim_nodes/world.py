@@ -14,6 +14,7 @@ def _function(name, *arguments):
 
 _N = ctypes.c_int64
 begin = _function("begin", _N, _N, _N, _N)
+keep_writes_whole = _function("keep_writes_whole")
 now = _function("now")
 hash_of_run = _function("hash")
 switches = _function("switches")

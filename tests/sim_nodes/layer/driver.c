@@ -23,6 +23,11 @@ int64_t driver_begin(int64_t seed, int64_t preempt_one_in, int64_t preempt_max, 
 }
 
 /* No two calls return the same time, because the judges compare them. */
+void driver_keep_writes_whole(void)
+{
+    world->keeps_writes_whole = true;
+}
+
 int64_t driver_now(void)
 {
     return ++world->now;

@@ -8,6 +8,7 @@
 
 /* Returns what world_new() does. The other arguments are explained in struct world. */
 int64_t driver_begin(int64_t seed, int64_t preempt_one_in, int64_t preempt_max, int64_t socket_buffer);
+void driver_keep_writes_whole(void);
 int64_t driver_now(void);
 int64_t driver_hash(void);
 int64_t driver_switches(void);

@@ -322,7 +322,8 @@ ssize_t net_send(struct file *s, const void *data, size_t len)
     uses_tls |= len >= 3 && memcmp(data, "\x16\x03", 2) == 0; /* the record of a handshake */
     for (len = len < room ? len : room; sent < len;) {
         /* now and then, even a short request arrives in two pieces */
-        size_t most = world_random(64) == 0 ? 1 + (size_t)world_random((int64_t)len) : PACKET_MAX;
+        bool splits = world_random(64) == 0 && !world->keeps_writes_whole;
+        size_t most = splits ? 1 + (size_t)world_random((int64_t)len) : PACKET_MAX;
         size_t size = len - sent < most ? len - sent : most;
 
         queue(s, packet_new(PACKET_DATA, (const uint8_t *)data + sent, size));

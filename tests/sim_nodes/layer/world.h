@@ -135,6 +135,7 @@ struct world {
     unsigned preempt_one_in;
     int64_t preempt_max;
     size_t socket_buffer;
+    bool keeps_writes_whole; /* a write that fits into a packet is never split */
     struct thread *running;
     struct thread threads[THREADS];
     unsigned threads_len;

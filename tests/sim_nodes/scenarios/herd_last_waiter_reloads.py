@@ -1,4 +1,5 @@
 """A row changes during its load, and no delete follows. The last waiter loads it again, however it reads and stores."""
+import world
 from machine import sleep
 from scenarios.common.herds import new_key
 
@@ -120,6 +121,7 @@ def without_rule(s, k):
 
 
 def play(s):
+    world.keep_writes_whole()  # the second piece of a pipeline looks like another thread's request, and ends the wait
     for k in 2, 1:
         for form in IfAbsent, Sliding, TwoKeys, Pipeline, Hash, FieldByField, Transaction, Memcached, Meta, String:
             clients, kind = [form(s, k) for _ in range(READERS)], "page%s%d" % (form.__name__, k)
