@@ -3,7 +3,7 @@ import itertools
 
 from machine import sleep
 
-SETUP = {"nodes": 2, "workers": 2, "options": {"herd-protect": "*"}}
+SETUP = {"nodes": 2, "workers": 2, "preempt_max": 0.005, "options": {"herd-protect": "*"}}
 LOAD, SLOW = 0.05, 2
 FIELD = ["HGET", "a"], ["HSET", "a", "1"]
 STRING, HASH = (["GET"], ["SET", "1"]), (["HGET", "a"], ["HSET", "a", "1", "b", "1"])
