@@ -3,7 +3,7 @@ import re
 
 from scenarios.common.herds import READERS, Pool, advice, herd, new_key
 
-SETUP = {"nodes": 1, "options": {"herd-protect": "ruled*"}}
+SETUP = {"nodes": 1, "preempt_max": 0.005, "options": {"herd-protect": "ruled*"}}
 
 
 def play(s):
