@@ -471,7 +471,7 @@ bool several_nodes_ready(struct exec *x, const struct command *command, struct r
     keep_copies(x, g, command, *rq);
     g->lost = several_nodes_begin(g, g->keys, command->asks == ASK_HOLDERS_LIST);
     if (g->lost && !g->abandoned)
-        wait_budget_charge(x, ask_wait_began(x->options, g->deadline));
+        wait_budget_charge(x, ask_wait_began(x->options, g->outage_deadline));
     if ((shows || !(command->flags & CMD_WRITE)) && is_refused(x, g, keys, *rq))
         return false;
     if (g->lost)
