@@ -1,4 +1,5 @@
 """A node does not answer its parts of a pipeline. The client waits once, and no repeated part sees a later write."""
+import world
 from machine import sleep
 
 SETUP = {"options": {"near-copies": 0}}
@@ -25,6 +26,7 @@ def writes_fail_in_time(s, client):
 
 
 def play(s):
+    world.keep_writes_whole()  # the second piece of a pipeline would be sent later, and rightly take the detour
     s.until_voting()
     reads_miss_in_time(s, s.client(1))
     s.until_voting()
