@@ -20,6 +20,7 @@ def play(s):
         assert s.until(lambda: master(s, old), look=0.001) == after
         assert switch(at_old) == (before, after)
         s.until(lambda: all(sentinel(s, k, "ckquorum").startswith("OK 3 usable") for k in (1, 2, 3)), look=0.1)
+        s.until_voting()  # or the next fault may end leases of the third node, which then distrusts its view for a while
 
     stays = agreed_master(s, 1, 2, 3)
     lonely = stays % 3 + 1
