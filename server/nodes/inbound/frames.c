@@ -390,7 +390,8 @@ static bool lacks_joint_node(struct worker *w)
 {
     uint16_t node = w->routes.routes->holders[0];
 
-    return node < ROUTE_HERE && link_is_bad(links_find(w->links, node));
+    return node < ROUTE_HERE && (link_is_bad(links_find(w->links, node)) ||
+                                 joint_keys_are_stuck(w->server->joint_keys, w->steady));
 }
 
 /* Without this, the other node would think that the key is moving, and go on asking. */
