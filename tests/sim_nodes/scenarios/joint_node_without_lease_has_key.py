@@ -21,7 +21,10 @@ def play(s):
             borrower.send(request)
             sleep(0.05)
         s.until_logged(joint, "cause=lapsed")
-        client = s.client(entry)
+        scanner, client = s.cluster_client(home), s.client(entry)
+        with s.within(3):
+            scanner.send(["SCAN", 0, "COUNT", 1000, "TYPE", "string"])
+            scanner.reply()
         with s.within(3):
             client.send(["SET", key, 2])
             reply = client.reply()

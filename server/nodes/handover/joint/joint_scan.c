@@ -209,7 +209,8 @@ static bool begin(struct exec *x, uint64_t cursor, const struct scan_words *word
 static bool is_over(struct exec *x, const struct joint_scan *s)
 {
     uint16_t node = x->worker->routes.routes->holders[0];
-    bool works = node == ROUTE_HERE || (node != ROUTE_NOBODY && links_work(x->worker->links, node));
+    bool works = node == ROUTE_HERE || (node != ROUTE_NOBODY && links_work(x->worker->links, node) &&
+                                        !joint_keys_are_stuck(x->server->joint_keys, x->steady));
 
     return !is_before(x->steady,
                       after(s->deadline, (span){works ? option_live(x->options, cluster_busy_timeout) : 0}));
