@@ -165,6 +165,8 @@ void move_give_never(struct out *out);
 void move_give_lost(struct worker *w, const struct node_question *q, const struct key *key, struct out *out);
 /* Writes an answer without an item for one key. */
 void move_give_no_item(const struct node_question *q, struct out *out, enum taken_what what);
+/* Like TAKEN_LATER, but this may last. The other node sees `is_noted` in the trip. */
+void move_give_cut_off(struct out *out);
 
 /* For a node that stops. The first one returns true if it has yet to get or to send a confirmation, and the
  * second one if another node has lately had no room for an item of this one. */

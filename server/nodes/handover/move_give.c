@@ -25,6 +25,11 @@ void move_give_no_item(const struct node_question *q, struct out *out, enum take
     out_append(out, &byte, 1);
 }
 
+void move_give_cut_off(struct out *out)
+{
+    out_append(out, &(uint8_t){TAKEN_LATER | TAKEN_NOTED}, 1);
+}
+
 /* `terms` is NULL if the recipient's room does not matter. `sent` bytes are in the answer already. */
 static enum taken_what decide(const struct move_terms *terms, size_t size, size_t sent)
 {

@@ -167,8 +167,8 @@ void joint_keys_stays_away(struct joint_keys *joint_keys, uint8_t db, struct sli
  * the visits. */
 size_t joint_keys_each_lost(struct joint_keys *joint_keys,
                             void (*visit)(void *arg, uint8_t db, struct slice name), void *arg);
-/* Returns true if some key has been asked back in vain for a second, for example because the joint node has
- * no lease. */
+/* The joint node has said that it cannot return keys, because it has lost its leases. This holds `until`. */
+void joint_keys_on_stuck(struct joint_keys *joint_keys, instant until);
 bool joint_keys_are_stuck(const struct joint_keys *joint_keys, instant now);
 /* The joint node has answered a question for keys. */
 void joint_keys_on_heard(struct joint_keys *joint_keys, const struct node_id *recipient, instant now);

@@ -325,14 +325,9 @@ void joint_keys_on_lost(struct joint_keys *j, uint8_t db, struct slice name, uin
         lose(j, a);
 }
 
-static void note_failure(struct joint_keys *j, struct away *a, instant now)
+void joint_keys_on_stuck(struct joint_keys *j, instant until)
 {
-    enum { STUCK_AFTER_MS = 1000, NEXT_ATTEMPT_MS = 300 };
-
-    if (a->first_failure.ms == 0)
-        a->first_failure = now;
-    if (since(now, a->first_failure).ms >= STUCK_AFTER_MS)
-        j->stuck_until_ms = now.ms + NEXT_ATTEMPT_MS;
+    j->stuck_until_ms = until.ms;
 }
 
 bool joint_keys_are_stuck(const struct joint_keys *j, instant now)
@@ -348,7 +343,6 @@ void joint_keys_on_not_back(struct joint_keys *j, uint8_t db, struct slice name,
     if (a != NULL && a->asked && gone && a->host == 0 && !is_before(now, a->recipient->until)) {
         lose(j, a);
     } else if (a != NULL && a->asked) {
-        note_failure(j, a, now);
         a->asked = false;
         DL_APPEND(j->wanted[a->host != 0], a);
     }
@@ -362,7 +356,6 @@ void joint_keys_stays_away(struct joint_keys *j, uint8_t db, struct slice name, 
     if (a == NULL || !a->asked || a->number != number)
         return;
     a->asked = a->comes_back = false;
-    a->first_failure = (instant){0};
     a->recipient->wanted--;
     if (a->recipient == &j->no_recipient) /* no node serves it */
         want_back(j, a);

@@ -31,7 +31,6 @@ struct away {
     UT_hash_handle hh;
     struct recipient *recipient;
     uint64_t number, host;        /* host 0: the key is not noted */
-    instant first_failure;        /* of the attempts to get it back; ms 0: none has failed */
     bool comes_back, asked;       /* the joint node was asked to send it back, and has not answered yet */
     bool is_outdated;             /* see joint_keys_outdate() */
     struct away *next, *prev;     /* in `wanted`, unless it was asked */
@@ -92,7 +91,7 @@ struct joint_keys {
     pthread_mutex_t lock;
     uint64_t process, number, first_number;
     struct recipient recipients[RECIPIENTS_MAX];
-    _Atomic int64_t stuck_until_ms; /* see joint_keys_are_stuck() */
+    _Atomic int64_t stuck_until_ms; /* see joint_keys_on_stuck() */
     struct recipient no_recipient;  /* has the noted keys whose joint node has gone */
     struct away *wanted[2];         /* by whether they are noted */
     struct away *away, *stretches[STRETCHES];

@@ -150,6 +150,8 @@ void hosting_give_back(struct worker *w, const struct node_question *q, uint64_t
     struct joint_keys_host here = joint_keys_host(w->server->joint_keys);
     bool knows = serves_granule_0(w) && !(host == here.adopted && here.is_adopting);
     bool is_gone = knows && host != here.own && host != here.adopted;
+    bool is_cut_off =
+        !serves_granule_0(w) && (serving_is_cut_off(&w->server->serving) || routes_are_long_unserved(w));
     struct note asked = {.party = host};
     struct slice name;
     size_t begun;
@@ -163,9 +165,11 @@ void hosting_give_back(struct worker *w, const struct node_question *q, uint64_t
         struct key key = store_key_in(w->server->store, db, name);
 
         joint_begin_alone(w, &key);
-        if (!knows || joint_is_busy(w) ||
-            joint_keys_has_priority(w->server->joint_keys, WAITER_SCRIPT, w->steady) || q->terms == NULL ||
-            !q->terms->retains)
+        if (is_cut_off)
+            move_give_cut_off(out);
+        else if (!knows || joint_is_busy(w) ||
+                 joint_keys_has_priority(w->server->joint_keys, WAITER_SCRIPT, w->steady) ||
+                 q->terms == NULL || !q->terms->retains)
             move_give_no_item(q, out, TAKEN_LATER);
         else
             give_back(w, q, &key, &asked, out, begun);

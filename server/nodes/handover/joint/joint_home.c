@@ -131,6 +131,15 @@ static void take_noted(struct question *q, const struct key *key, uint64_t numbe
     }
 }
 
+/* This must last until the next tick has asked again, and has got its answer. */
+static void note_stuck(struct worker *w)
+{
+    enum { ANSWER_MS = 200 };
+
+    joint_keys_on_stuck(w->server->joint_keys,
+                        after(w->steady, (span){1000 / option_live(w->exec.options, hz) + ANSWER_MS}));
+}
+
 /* The joint node has answered, or the question has failed. */
 static void take_back(struct worker *w, void *arg, const struct call_answer *answer)
 {
@@ -159,6 +168,8 @@ static void take_back(struct worker *w, void *arg, const struct call_answer *ans
             take_noted(q, &key, number, gone, what, &wire_item);
         } else if (!valid || what == TAKEN_LATER) {
             joint_keys_on_not_back(j, db, name, gone, w->steady);
+            if (valid && wire_item.trip.is_noted)
+                note_stuck(w);
         } else if (what == TAKEN_NO_ROOM) {
             move_note_no_room(w, key.hash, false);
             joint_keys_stays_away(j, db, name, number);
