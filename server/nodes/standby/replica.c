@@ -136,8 +136,8 @@ static void shed_one(struct replicas *all)
         victim->unwanted_ms = clock_items().ms;
 }
 
-/* A holder does not learn which copies are evicted. So it is told how many are left, until it has sent them
- * again. It does so only when there is plenty of room, or else they would evict other items. */
+/* The standby reports no single evictions, only how many copies are left. It asks for all copies again when
+ * it has plenty of room, because they would otherwise evict other items. */
 static void count_copies(struct replicas *all, const struct store_stats *stats)
 {
     bool has_evicted = stats->evicted != all->evicted;

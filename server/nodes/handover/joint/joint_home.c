@@ -131,7 +131,7 @@ static void take_noted(struct question *q, const struct key *key, uint64_t numbe
     }
 }
 
-/* This must last until the next tick has asked again, and has got its answer. */
+/* The keys count as stuck until the answer to the next attempt is due. */
 static void note_stuck(struct worker *w)
 {
     enum { ANSWER_MS = 200 };

@@ -139,7 +139,7 @@ static bool ask_once(struct exec *x, uint16_t member, enum everywhere_kind kind,
     return s->valid;
 }
 
-/* A question that was refused as late has corrected both clocks, so the second one is in time. */
+/* If a question is refused as late, the answer renews the estimate of the other node's clock. */
 static bool ask(struct exec *x, uint16_t member, enum everywhere_kind kind, const struct request *rq,
                 struct sum *s)
 {
