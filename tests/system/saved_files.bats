@@ -139,7 +139,7 @@ check_config() # [options]
     small_disk 8m
     cp "$BATS_TEST_TMPDIR/journal.corral" "$FILE"
     start --appendonly yes --maxmemory 64mb --auto-aof-rewrite-percentage 0
-    not sessions store kept:random 1000 4
+    not sessions store kept:random 1000 4 5 # one version may just fit, because the reserve grows in steps
     is OK cli CONFIG SET auto-aof-rewrite-percentage 100
     eventually is OK cli SET kept:a 1
 }
