@@ -41,6 +41,13 @@ class Bystanders(Callers):
         for key, holders in self.holders(asked):
             self.incidents[-1].homes[key] |= holders
 
+    def note_transfers(self, k):
+        """Donors send clients to node K before it has the lease and names itself. Only with standbys can they take
+        these slots back with their keys."""
+        for donor in sorted(set(self.weather.nodes.running()) - self.incidents[-1].victims - {k}):
+            for key, holders in self.holders(donor):
+                self.incidents[-1].homes[key] |= holders & {k}
+
     def read_moved_keys(self, donor):
         """Reads the keys whose slots have left the donor. After a hit, its crash no longer excuses their loss."""
         incident = self.incidents[-1]
@@ -65,6 +72,8 @@ class Bystanders(Callers):
     def note_victim(self, k):
         """Call it just before node K stops or crashes."""
         self.note_homes(k)
+        if self.incidents[-1].victims and "standby" not in self.plan.options:
+            self.note_transfers(k)
         self.incidents[-1].victims.add(k)
 
     def note_failover(self, k):
