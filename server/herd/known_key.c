@@ -124,7 +124,6 @@ static uint8_t address_hash_of(const struct exec *x)
 
 static void apply_rule(const struct exec *x, const struct known *k, int64_t lease, struct fetching_by *by)
 {
-    by->longest.ms = option_live(x->options, lease_max_ms);
     by->slowest.ms = k->fill_profile.slowest_ms;
     by->young = k->fill_profile.young;
     by->pooled = k->fill_profile.pooled;
@@ -173,6 +172,7 @@ struct fetching_by known_fetch(struct exec *x, const struct key *key, const stru
                              .late = {brief},
                              .brief = {brief},
                              .lost_after = {lost_ms(x, lease)},
+                             .longest = {option_live(x->options, lease_max_ms)},
                              .took = {fill_profile->measured ? fill_profile->took_ms : 0},
                              .teaches = !fill_profile->busy,
                              .max_wait = {rule != NULL || fill_profile->filled
@@ -182,8 +182,7 @@ struct fetching_by known_fetch(struct exec *x, const struct key *key, const stru
                              .began = x->session->parked_first,
                              .looks_twice = fill_profile->looks_twice};
 
-    if (by.dropped != 0) /* so it is a copy, whose slow loads must be told apart, too */
-        by.longest.ms = option_live(x->options, lease_max_ms);
+    by.tracks_slow = rule != NULL || by.dropped != 0;
     if (store_followed(x->store) != NULL)
         by.limited = followed_has(store_followed(x->store), key->db, key_slice(key));
     if (rule != NULL || by.limited) {

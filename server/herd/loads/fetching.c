@@ -193,8 +193,6 @@ static void forget_lost(struct fetching *f, struct row *r, const struct fetching
 {
     int64_t idle_ms = since(by->now, r->last_miss).ms, horizon_ms = stale_horizon(r, by).ms;
 
-    if (stale_awaits_tags(r) && horizon_ms < f->forgotten->longest_ms)
-        horizon_ms = f->forgotten->longest_ms;
     while (r->len > 0 && (idle_ms >= horizon_ms || row_age(r->sent[0].ms, by->now) >= horizon_ms)) {
         int64_t age_ms = row_age(r->sent[0].ms, by->now);
 

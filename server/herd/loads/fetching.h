@@ -104,9 +104,10 @@ struct fetching_by {
     bool expects_slow; /* the rule has a `lease` or a long `park` */
     /* So long a request waits for fetches that were overtaken, or for a client that may be its own. */
     span brief;
-    span for_itself; /* the rule may allow a longer wait for such a client */
-    span lost_after; /* after this time, a fetch counts as lost, */
-    span longest;    /* or at most after this time, if the key may be slower than its kind */
+    span for_itself;  /* the rule may allow a longer wait for such a client */
+    span lost_after;  /* after this time, a fetch counts as lost, */
+    span longest;     /* or at most after this time, if the key may be slower than its kind */
+    bool tracks_slow; /* `longest` applies, because a rule or a drop shows that the key is a copy */
     /* The first value usually comes this long after the miss; 0: unknown. A request that cannot wait for so
      * long does not wait at all. */
     span took;

@@ -12,19 +12,24 @@ enum {
     DRAIN_EVERY = 4,  /* readers wait for a quiet key at most for one of so many periods */
 };
 
-/* Until its first value, nobody knows whether this key is much slower than others of its kind. */
+/* Returns true if only the tags of the values can show that the fetches may be old. The row must keep them,
+ * because a forgotten load would lose `lacks_drops`. */
+static bool awaits_tags(const struct row *r)
+{
+    return r->stale.lacks_drops && !r->copies && !(r->stale.old > 0 && r->stale.copies);
+}
+
+/* Until its first value, nobody knows whether this key is much slower than others of its kind. With
+ * `lacks_drops`, only the donor may have seen the drop that shows the key to be a copy. */
 span stale_horizon(const struct row *r, const struct fetching_by *by)
 {
     int64_t ms = (int64_t)r->stale.took_ms * FETCHING_LOST_AFTER;
 
-    if (ms == 0 || ms > by->longest.ms)
+    if (!by->tracks_slow && !r->stale.lacks_drops)
+        return by->lost_after;
+    if (ms == 0 || ms > by->longest.ms || awaits_tags(r))
         ms = by->longest.ms;
     return (span){ms > by->lost_after.ms ? ms : by->lost_after.ms};
-}
-
-bool stale_awaits_tags(const struct row *r)
-{
-    return r->stale.lacks_drops && !r->copies && !(r->stale.old > 0 && r->stale.copies);
 }
 
 static bool is_deleted_by_another(const struct stale_guard *g, const struct fetching_by *by)
@@ -95,7 +100,7 @@ void stale_catch_up(struct row *r, const struct fetching_by *by, uint16_t flushe
 {
     struct stale_guard *g = &r->stale;
     int64_t idle_ms = since(by->now, r->last_miss).ms;
-    bool keeps_overdue = stale_awaits_tags(r);
+    span horizon = stale_horizon(r, by); /* before `lacks_drops` is cleared */
     unsigned dropped;
 
     if (g->flushes != flushes)
@@ -112,7 +117,7 @@ void stale_catch_up(struct row *r, const struct fetching_by *by, uint16_t flushe
         r->lock_passed = false;
         addresses_deleted(&g->addresses);
     }
-    if (g->old > 0 && !keeps_overdue && row_age(g->old_ms, by->now) >= stale_horizon(r, by).ms) {
+    if (g->old > 0 && row_age(g->old_ms, by->now) >= horizon.ms) {
         g->old = g->equal = 0;
         g->mixed = g->refuses = false;
     }

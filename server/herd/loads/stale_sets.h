@@ -67,9 +67,6 @@ struct stale_guard {
 
 /* Returns for how long after its miss a value is expected. */
 span stale_horizon(const struct row *row, const struct fetching_by *by);
-/* Returns true if the row must keep its fetches beyond that time, because only the tags of their values can
- * show that they may be old. A forgotten load would lose `lacks_drops`. */
-bool stale_awaits_tags(const struct row *row);
 /* Applies flushes, drops of groups, and the time. Call this before the row is used. */
 void stale_catch_up(struct row *row, const struct fetching_by *by, uint16_t flushes);
 /* Call this before a fetch is added to the row. */

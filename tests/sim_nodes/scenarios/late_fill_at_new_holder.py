@@ -21,6 +21,7 @@ def play(s):
     with s.within(9):
         s.start(4)
         s.until_agreed()
+        sleep(5)  # these loads are much slower than the fresh ones
     each(loads, Load.finish)
 
     loads = begin(s, 4, 1, "plain", 3) + begin(s, 4, 1, "script", 3)
