@@ -179,8 +179,6 @@ void leases_replace_lost(struct cluster *, struct voters_record *);
 void leases_recall(struct cluster *);
 /* Writes l->memory to the disk. */
 void leases_remember(struct cluster *);
-/* Returns true if a node with these vitals asks other voters than this one. */
-bool leases_differ(const struct cluster *, const struct vitals *theirs);
 /* Returns true if this node is a voter by its own record. */
 bool leases_is_voter(const struct cluster *);
 

@@ -222,7 +222,8 @@ void leases_replace_lost(struct cluster *c, struct voters_record *next)
     adverts_tell_all(c);
 }
 
-bool leases_differ(const struct cluster *c, const struct vitals *theirs)
+/* Returns true if a node with these vitals asks other voters than this one. */
+static bool leases_differ(const struct cluster *c, const struct vitals *theirs)
 {
     return theirs->voters != 0 && (theirs->voters | VITALS_BOUND) != (leases_vitals(c) | VITALS_BOUND);
 }

@@ -4,12 +4,6 @@
 
 enum { HEAD = 3 + 5 * 8 };
 
-bool voter_message_is(struct slice packet)
-{
-    return packet.len >= HEAD && packet.data[0] == MESSAGE_VERSION && packet.data[1] >= VOTER_HERE &&
-           packet.data[1] <= VOTER_REFUSED;
-}
-
 size_t voter_message_write(const struct voter_message *m, uint8_t room[VOTER_MESSAGE_MAX])
 {
     uint64_t numbers[] = {m->list, m->ballot.round, m->type == VOTER_HERE ? m->seeds : m->ballot.leader,
@@ -28,7 +22,8 @@ bool voter_message_read(struct slice packet, struct voter_message *m)
     struct slice rest = {packet.data + HEAD, packet.len - HEAD};
     uint64_t numbers[5];
 
-    if (!voter_message_is(packet))
+    if (packet.len < HEAD || packet.data[0] != MESSAGE_VERSION || packet.data[1] < VOTER_HERE ||
+        packet.data[1] > VOTER_REFUSED)
         return false;
     memcpy(numbers, packet.data + 3, sizeof numbers);
     *m = (struct voter_message){.type = packet.data[1],

@@ -53,7 +53,6 @@ struct voter_message {
 };
 
 enum { VOTER_MESSAGE_MAX = 3 + 5 * 8 + VOTERS_BYTES_MAX };
-bool voter_message_is(struct slice packet);
 /* Returns the number of bytes. */
 size_t voter_message_write(const struct voter_message *, uint8_t room[VOTER_MESSAGE_MAX]);
 /* Returns false if the packet is invalid. */
