@@ -14,13 +14,19 @@ int64_t leases_gone_us(const struct cluster *c, int64_t since_us)
 
 /* ---- the voters ----------------------------------------------------------- */
 
-/* No leases precede record 0, so the end of the voter's silence is enough there. */
+/* No leases precede record 0, so the end of the voter's silence is enough there. The next record
+ * ends all vouches without a revouch, and a stale entry can keep the holder out for two leases. */
 static bool has_waited(const struct cluster *c)
 {
     const struct leases *l = c->leases;
+    int64_t now = cluster_now(c), lease = c->options.lease_us;
+    bool stays = l->terms.sets.now >> voters_find(&l->record, &c->self) & 1;
 
-    return cluster_now(c) >=
-           (l->memory.record.number == 0 ? l->voter.silent_until_us : leases_gone_us(c, l->voted_us));
+    if (l->voter.joint && stays && now - l->voted_us < JOINT_LEASES * lease)
+        for (const struct grant_entry *e = l->entries; e < l->entries + granules_of(c); e++)
+            if (!e->revouches && e->until_us > e->before_us && now - e->until_us < 2 * lease)
+                return false;
+    return now >= (l->memory.record.number == 0 ? l->voter.silent_until_us : leases_gone_us(c, l->voted_us));
 }
 
 /* Returns false if there is no answer. A node without a state file takes no part. After a restart, it would

@@ -4,7 +4,7 @@
  * with the lowest id leads. If two nodes lead at once, the ballots decide (paxos.h). So a mistake here can
  * cost keys, but never leads to old values. Rules:
  * (1) A joint record is followed by its new set when all leases from before have expired.
- *     After a failure, it also waits until the standbys have taken over.
+ *     It also waits for the revouches of the new set, and until the standbys of failed nodes have taken over.
  * (2) A voter is replaced if it stops, has left, was forgotten, is missing for GONE_US, or cannot write its
  * state file. If a majority could not write theirs, the voters could not change any more.
  * (3) If no other node is ready, nothing changes while the remaining voters are a majority. Otherwise, one of
@@ -26,7 +26,6 @@ enum {
     GONE_US = 60 * SECOND,
     GROW_US = 10 * SECOND,
     SEARCH_US = 60 * SECOND,   /* between two searches for the change of a former leader */
-    STANDBYS_LEASES = 6,       /* the longest time for which a joint record waits for a failover */
     ANSWER_US = 3 * SECOND,    /* the longest time to wait for nodes that have not said anything yet */
     HAND_OVER_US = 20 * SECOND /* how long a stopping voter that is not needed waits for a successor */
 };
@@ -398,7 +397,7 @@ static bool waits_for_standbys(struct cluster *c, int64_t now)
 {
     struct leases *l = c->leases;
 
-    if (!standbys_exist(c) || now - l->terms.adopted_us >= STANDBYS_LEASES * c->options.lease_us)
+    if (!standbys_exist(c) || now - l->terms.adopted_us >= JOINT_LEASES * c->options.lease_us)
         return false;
     if (standbys_may_be_needed(c))
         l->leading.calm_us = NEVER_US;

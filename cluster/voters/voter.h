@@ -55,6 +55,7 @@
 enum {
     VOTER_SET_MAX = 5,
     TAKEOVERS_MAX = 4,    /* at a time. The holders of further ones are kept out for only a lease */
+    JOINT_LEASES = 6,     /* the longest time for which a joint record waits for failovers and revouches */
     TAKEOVER_LEASES = 10, /* shorter than a holder waits for voters; see leases_wait.c */
     VOTER_DRIFT = 11      /* chronyd corrects a clock by making it up to one part in 12 slower or faster */
 };
