@@ -11,6 +11,7 @@
 #include "server/herd/places.h"
 #include "server/herd/protect.h"
 #include "server/herd/refresh.h"
+#include "server/nodes/control/routes.h"
 
 bool protect_has_missed(const struct exec *x, const struct key *key)
 {
@@ -213,6 +214,7 @@ enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, str
     own = k.rule != NULL && take_miss(x, &edit->key, &by, &miss);
     /* max-age promises more than a guess can keep, and it stores an ambiguous value anyway */
     by.trusts = !by.limited && (k.rule != NULL || !x->session->is_pooled);
+    by.reconnects = routes_saw_departure(x->worker, by.lost_after);
     by.replaces = edit->found && !is_there;
     by.partial = how == PROTECT_PART;
     by.waiting = waiters_count(h->waiters, by.key, edit->key.db);

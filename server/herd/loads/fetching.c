@@ -592,8 +592,8 @@ static bool leave(struct fetching *f, uint64_t key, uint64_t client, bool discon
         return false;
     r->sent_now = (uint16_t)(r->sent_now - (r->sent_now > 0));
     r->sent[own].client = 0;
-    if (disconnects && r->pooled) /* a pool closes idle connections, and stores the value over another one */
-        return true;
+    if (disconnects && (r->pooled || (pools_marks(f->pools, client) & POOLS_MULTIPLEXED)))
+        return true; /* such clients store the value over another connection */
     if (disconnects && r->misses && !r->refreshes && row_fetches(r) == 1 && r->unfilled < UNFILLED_SURE)
         r->unfilled++;
     end_fetch(r, (unsigned)own, false);

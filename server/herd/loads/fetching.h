@@ -123,6 +123,8 @@ struct fetching_by {
     /* Before clients load a key, they read it again over the same connection, for example after they have
      * locked it */
     bool looks_twice;
+    /* A node has just gone, so a multiplexed connection may bring the values for the misses of an old one. */
+    bool reconnects;
 };
 
 /* Returns true if a load that usually takes so long will end within `ms`, even if it is a little slower. */

@@ -12,22 +12,17 @@ enum {
     DRAIN_EVERY = 4,  /* readers wait for a quiet key at most for one of so many periods */
 };
 
-/* Returns true if only the tags of the values can show that the fetches may be old. The row must keep them,
- * because a forgotten load would lose `lacks_drops`. */
-static bool awaits_tags(const struct row *r)
-{
-    return r->stale.lacks_drops && !r->copies && !(r->stale.old > 0 && r->stale.copies);
-}
-
 /* Until its first value, nobody knows whether this key is much slower than others of its kind. With
  * `lacks_drops`, only the donor may have seen the drop that shows the key to be a copy. */
 span stale_horizon(const struct row *r, const struct fetching_by *by)
 {
     int64_t ms = (int64_t)r->stale.took_ms * FETCHING_LOST_AFTER;
+    /* Only the tags of the values can show that they may be old, and a forgotten load would lose this. */
+    bool awaits_tags = r->stale.lacks_drops && !r->copies && !(r->stale.old > 0 && r->stale.copies);
 
     if (!by->tracks_slow && !r->stale.lacks_drops)
         return by->lost_after;
-    if (ms == 0 || ms > by->longest.ms || awaits_tags(r))
+    if (ms == 0 || ms > by->longest.ms || awaits_tags)
         ms = by->longest.ms;
     return (span){ms > by->lost_after.ms ? ms : by->lost_after.ms};
 }
@@ -201,7 +196,7 @@ static bool may_be_pooled(const struct stale_guard *g, const struct fetching_by 
     if (by->pooled || g->unmatched)
         return true;
     if (marks != 0)
-        return !(marks & POOLS_MULTIPLEXED);
+        return !(marks & POOLS_MULTIPLEXED) || by->reconnects;
     return g->several && (g->refusals < REFUSALS_MIN || g->refusals < g->old) &&
            (g->reuses == REUSES_SURE || (by->young && (g->reuses > 0 || g->old >= HERD_MIN)));
 }

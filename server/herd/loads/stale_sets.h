@@ -13,7 +13,7 @@
  * began before the last delete. mixed: some began before it, and some after it. A key has such a state, and
  * with a rule, so has each connection that loads it (misses.h). A value of a mixed key is new if
  *
- * 1. its connection is fresh, and nothing suggests that it belongs to a pool,
+ * 1. its connection is fresh, and nothing suggests that it belongs to a pool or replaces another one,
  * 2. its bytes have come more often than there are old fetches, so that one of them began after the delete,
  * 3. its address has no old fetch (addresses.h), or
  * 4. the old fetches are so overdue that they count as lost (stale_horizon()).

@@ -33,7 +33,6 @@ enum {
     KEEP_DROPS_MS = 5000,   /* how long the store remembers drops of groups after an answer was last missed */
     REFUSAL_MS = 100,       /* see move_lacks_room() */
     WARNING_MS = 10 * 1000, /* between two warnings that there is no room */
-    BOOTS_SHIFT = 16,       /* the higher bits of an incarnation change only with a restart */
 };
 
 _Static_assert(2 * MAX_WAIT_MS < REPLY_CACHE_KEPT_MS,

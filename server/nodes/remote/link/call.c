@@ -25,7 +25,6 @@ enum {
     LOOK_MS = 100,        /* between two checks whether a busy node still lives */
     PROBE_MS = 1000,      /* see probe() */
     ORPHAN_CHECK_MS = 20, /* between two checks of the orphans */
-    BOOTS_SHIFT = 16,     /* the higher bits of an incarnation change only with a restart */
     /* The first check comes after this fraction of a call's time, before the system gives up on data that
      * it could not send. */
     FIRST_LOOK = 4
