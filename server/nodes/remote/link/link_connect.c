@@ -61,6 +61,9 @@ void link_connect(struct link *l, const struct view_member *member)
     l->timer.fire = on_timer;
     l->listens_to = LOOP_WRITE;
     l->state = LINK_CONNECTING;
+    /* The clock of the same process stays known. If packets are lost, a new estimate would be much worse. */
+    if (l->incarnation >> BOOTS_SHIFT != routes_boots(member))
+        l->clock = (struct peer_clock){0};
     l->incarnation = member->incarnation;
     if (!loop_add(w->loop, l->fd, LOOP_WRITE, &l->source) ||
         !timers_set(&w->timers, &l->timer, after(l->connects, (span){2 * CONTROL_PING_MS})))
@@ -209,7 +212,6 @@ bool link_on_challenge(struct link *l, const struct peer_header *h, struct slice
         return false;
     }
     l->proof_len = (size_t)(end - l->proof);
-    l->clock = (struct peer_clock){0};
     shows = peer_nonce_clock(l->handshake.answerer_nonce);
     worker_look_at_clock(w);
     peer_clock_heard(&l->clock, shows, w->steady);
