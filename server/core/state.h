@@ -259,6 +259,7 @@ struct server {
     struct control *control;     /* control/control.h; NULL: this node is not in a cluster */
     _Atomic uint32_t hints;      /* number of failed deletes that will be repeated; remote/ask/hints.h */
     _Atomic uint32_t links;      /* number of connections from other nodes to cluster-link-port */
+    _Atomic int64_t stall_from_ms, stall_until_ms; /* on the steady clock; see outage_note_stall() */
     /* The latest routes, pinned; NULL: there are none. See control/routes.h */
     _Atomic(const struct routes *) routes;
     pthread_mutex_t routes_lock; /* held while a thread pins `routes` */

@@ -1,5 +1,7 @@
 #include "server/nodes/remote/ask/outage.h"
 
+#include <sys/param.h>
+
 #include "cluster/slot.h"
 #include "protocol/memcache_text.h"
 #include "server/base/check.h"
@@ -117,6 +119,28 @@ enum outage outage_of(const struct exec *x, uint16_t node, const struct ask *las
 
 /* ---- how long a request waits ---- */
 
+void outage_note_stall(struct server *server, instant began)
+{
+    instant now = clock_steady();
+
+    if (since(now, began).ms < CONTROL_PING_MS)
+        return;
+    if (began.ms > server->stall_until_ms + CONTROL_PING_MS) /* otherwise, the last stall goes on */
+        server->stall_from_ms = began.ms;
+    server->stall_until_ms = now.ms;
+}
+
+/* Returns how much of `max_ms` was left when this node read the request. That is at least one half. */
+static int64_t left_after_stall(const struct exec *x, instant deadline, int64_t max_ms)
+{
+    int64_t began_ms = wait_budget_end(x, ask_wait_began(x->options, deadline), (span){0}).ms;
+    int64_t stalled_ms = began_ms - x->server->stall_from_ms;
+
+    if (stalled_ms <= 0 || began_ms > x->server->stall_until_ms + CONTROL_PING_MS)
+        return max_ms;
+    return max_ms - MIN(stalled_ms, max_ms / 2);
+}
+
 instant outage_end(const struct exec *x, enum outage outage, enum max_wait max_wait, instant deadline)
 {
     span limit = {option_live(x->options, cluster_forward_timeout)};
@@ -126,7 +150,7 @@ instant outage_end(const struct exec *x, enum outage outage, enum max_wait max_w
     if (outage == OUTAGE_HERE || (outage == OUTAGE_CERTAIN && max_wait == MAX_WAIT_NONE))
         return x->steady;
     if (outage != OUTAGE_GAP && max_wait != MAX_WAIT_FULL && hold_ms < limit.ms)
-        limit.ms = hold_ms;
+        limit.ms = left_after_stall(x, deadline, hold_ms);
     return wait_budget_end(x, ask_wait_began(x->options, deadline), limit);
 }
 
@@ -170,7 +194,8 @@ static int64_t time_left_ms(const struct exec *x, instant deadline, bool writes,
 void outage_limit_call(const struct exec *x, const struct ask *a, uint16_t node, bool writes,
                        instant deadline, struct call_options *o)
 {
-    int64_t max_ms = silence_max_ms(x), ms = max_ms;
+    int64_t max_ms = silence_max_ms(x), left_ms = left_after_stall(x, deadline, max_ms);
+    int64_t ms = MAX(left_ms, LINK_SILENCE_MIN_MS);
     const struct link *l = links_to(x->worker->links, node);
     bool is_bad = a->through || link_is_bad(l);
     bool follows_detour = a->tries > 0 && a->node != node && a->version == x->worker->routes.routes->version;
@@ -178,7 +203,7 @@ void outage_limit_call(const struct exec *x, const struct ask *a, uint16_t node,
     if (writes && a->end == CALL_REFUSED && !is_bad && !has_poor_path(x, l))
         return;
     if (is_bad || follows_detour || has_poor_path(x, l))
-        ms = time_left_ms(x, deadline, writes, max_ms);
+        ms = time_left_ms(x, deadline, writes, ms);
     if (!is_bad && !writes && ms > max_ms / 2)
         ms = max_ms / 2;
     o->silence_ms = (uint32_t)ms;

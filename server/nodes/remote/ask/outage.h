@@ -59,5 +59,8 @@ void outage_limit_call(const struct exec *x, const struct ask *ask, uint16_t nod
 uint32_t outage_silence_in_script(const struct exec *x, uint16_t node);
 /* Returns that `silence_ms` for a link that has worked so far. */
 uint32_t outage_max_silence_in_script(const struct exec *x);
+/* A script has waited in vain for another node since `began`. The cache requests that have queued up behind
+ * it count this time as a part of their own wait. */
+void outage_note_stall(struct server *server, instant began);
 
 #endif

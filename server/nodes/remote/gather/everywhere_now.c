@@ -143,7 +143,12 @@ static bool ask_once(struct exec *x, uint16_t member, enum everywhere_kind kind,
 static bool ask(struct exec *x, uint16_t member, enum everywhere_kind kind, const struct request *rq,
                 struct sum *s)
 {
-    return ask_once(x, member, kind, rq, s) || (s->refused && ask_once(x, member, kind, rq, s));
+    instant began = clock_steady();
+
+    if (ask_once(x, member, kind, rq, s) || (s->refused && ask_once(x, member, kind, rq, s)))
+        return true;
+    outage_note_stall(x->server, began);
+    return false;
 }
 
 static void write_sum(enum everywhere_kind kind, const struct sum *s, struct out *reply)
