@@ -139,7 +139,7 @@ void claims_told(struct cluster *c, unsigned g, const struct held *was)
     if (cluster_is_self(c, &is->holder)) {
         c->counters.gains++;
         if (is->source.boots > 0 && !cluster_is_self(c, &is->source) &&
-            (cluster_life(c, &is->source) == HOLDER_LIVES || standbys_exist(c))) {
+            (cluster_life(c, &is->source) != HOLDER_DEAD || standbys_exist(c))) {
             pull_begin(c, g, &is->source);
             if (!cluster_is_self(c, &was->holder))
                 leases_given(c, g);

@@ -291,14 +291,15 @@ void cluster_brought(struct cluster *c, uint16_t granule)
 static void follow_source(struct cluster *c, unsigned g)
 {
     struct granule *granule = &c->granules[g];
-    bool may_wait;
+    enum holder_life life = cluster_life(c, &granule->source);
+    bool may_wait = standbys_exist(c) && life == HOLDER_DEAD && granule->pull != PULL_FROM_STANDBY;
 
-    if (cluster_life(c, &granule->source) == HOLDER_LIVES) {
-        if (granule->pull == PULL_AWAITS_OFFER)
-            pull_enter(granule, PULL_FROM_DONOR);
+    if (life == HOLDER_LIVES && granule->pull == PULL_AWAITS_OFFER)
+        pull_enter(granule, PULL_FROM_DONOR);
+    /* A claim may have reached a new node at the old holder's address. WAIT_DATA_EPOCH limits this wait. */
+    if (life == HOLDER_LIVES || (life == HOLDER_UNKNOWN && granule->pull == PULL_FROM_DONOR &&
+                                 cluster_is_bound(c) && !lease_has_own_items(&granule->lease)))
         return;
-    }
-    may_wait = standbys_exist(c) && is_dead(c, &granule->source) && granule->pull != PULL_FROM_STANDBY;
     if (may_wait && granule->pull == PULL_FROM_DONOR) {
         pull_enter(granule, PULL_AWAITS_OFFER);
         granule->donor_died_us = cluster_now(c);
@@ -312,14 +313,13 @@ static void follow_source(struct cluster *c, unsigned g)
 static void follow_recipient(struct cluster *c, unsigned g)
 {
     struct granule *granule = &c->granules[g];
-    bool may_wait;
+    bool may_wait = standbys_exist(c) && granule->yielded.data_epoch.number > 0;
 
     if (cluster_life(c, &granule->recipient) == HOLDER_LIVES) {
         if (granule->give == GIVE_AWAITS_SUCCESSOR)
             give_enter(granule, GIVE_TO_RECIPIENT);
         return;
     }
-    may_wait = standbys_exist(c) && is_dead(c, &granule->recipient) && granule->yielded.data_epoch.number > 0;
     if (may_wait && granule->give == GIVE_TO_RECIPIENT) {
         give_enter(granule, GIVE_AWAITS_SUCCESSOR);
         granule->recipient_died_us = cluster_now(c);

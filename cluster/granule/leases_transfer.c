@@ -110,7 +110,7 @@ void leases_take_data_epochs(struct cluster *c, const struct message_sender *fro
     for (unsigned i = 0; i < m->count; i++) {
         struct grant_item item = grant_message_item(m, i);
         const struct node_process *donor = leases_donor(c, item.granule);
-        if (donor->boots == 0 || !node_id_equals(&donor->id, &from->id))
+        if (!node_id_equals(&donor->id, &from->id) || cluster_life(c, donor) == HOLDER_UNKNOWN)
             continue;
         if (item.data_epoch.number == 0 || !failover_receive(c, item.granule, &item.data_epoch))
             leases_begin_empty(c, item.granule);

@@ -167,14 +167,15 @@ static void last_of(struct cluster *c, struct table_session *s, const struct hol
 static void take_entries(struct cluster *c, const struct message_sender *from, const struct holder_message *m)
 {
     struct held told, was;
-    bool has_missed_member = false;
+    bool lacks_member = false;
 
     for (unsigned i = 0; i < m->count; i++) {
         unsigned g = holder_message_entry(m, i, &told);
         was = *holders_at(c->table, g);
         if (node_id_equals(&told.holder.id, &from->id))
             c->granules[g].is_claimed = false; /* the holder keeps the granule */
-        has_missed_member |= told.version >= was.version && cluster_life(c, &told.holder) == HOLDER_UNKNOWN;
+        lacks_member |= told.version >= was.version && cluster_life(c, &told.holder) == HOLDER_UNKNOWN;
+        lacks_member |= c->granules[g].pull != PULL_NONE && cluster_life(c, &was.source) == HOLDER_UNKNOWN;
         if (!holders_merge(c->table, g, &told))
             continue;
         c->counters.entries_news++;
@@ -182,7 +183,7 @@ static void take_entries(struct cluster *c, const struct message_sender *from, c
         claims_told(c, g, &was);
     }
     /* An unknown sender may belong to another cluster (belongs.c). */
-    if (has_missed_member && membership_find(c->members, &from->id, NULL) != NULL)
+    if (lacks_member && membership_find(c->members, &from->id, NULL) != NULL)
         membership_catch_up(c->members, &from->address);
 }
 

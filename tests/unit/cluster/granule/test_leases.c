@@ -50,6 +50,31 @@ static void a_node_that_is_cut_off_stops_serving(void **state)
     fleet_free(&f);
 }
 
+/* A claim has reached a new node at the old holder's address, and its answer comes before its record. */
+static void a_recipient_waits_for_an_unknown_donor_with_a_limit(void **state)
+{
+    struct fleet *f = together(true);
+    struct cluster *c = f->nodes[0].cluster;
+    struct held was, given = {.holder = cluster_self(c), .source.boots = 1};
+    unsigned g = 0;
+
+    (void)state;
+    while (cluster_is_self(c, &holders_at(c->table, g)->holder))
+        g++;
+    was = *holders_at(c->table, g);
+    given.version = holders_next(was.version, false);
+    memset(&given.source.id, 0x5a, sizeof given.source.id);
+    world_side(f->world, 0, 1); /* so the real holder cannot object */
+    assert_true(holders_merge(c->table, g, &given));
+    claims_told(c, g, &was);
+    fleet_run(f, f->options.lease_us / 2);
+    assert_int_equal(c->granules[g].pull, PULL_FROM_DONOR);
+    assert_int_equal(c->granules[g].lease.state, LEASE_IDLE);
+    fleet_run(f, f->options.lease_us);
+    assert_int_equal(c->granules[g].pull, PULL_NONE);
+    fleet_free(&f);
+}
+
 static void the_wait_for_a_late_holder_is_reported_with_its_limit(void **state)
 {
     struct fleet *f = together(true);
@@ -424,6 +449,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_node_that_is_cut_off_stops_serving),
+        cmocka_unit_test(a_recipient_waits_for_an_unknown_donor_with_a_limit),
         cmocka_unit_test(the_wait_for_a_late_holder_is_reported_with_its_limit),
         cmocka_unit_test(a_restarted_voter_confirms_again),
         cmocka_unit_test(a_new_cluster_works_with_a_broken_cable),
