@@ -24,3 +24,18 @@ uint32_t drop_times_before(const struct drop_times *t, uint32_t last, instant th
     }
     return low < t->len ? t->before[low % DROP_TIMES] : last;
 }
+
+instant drop_times_of(const struct drop_times *t, uint32_t number)
+{
+    uint64_t low = t->len > DROP_TIMES ? t->len - DROP_TIMES : 0, high = t->len;
+
+    while (low + 1 < high) {
+        uint64_t middle = low + (high - low) / 2;
+
+        if ((int32_t)(number - t->before[middle % DROP_TIMES]) > 0)
+            low = middle;
+        else
+            high = middle;
+    }
+    return t->at[low % DROP_TIMES];
+}

@@ -25,5 +25,7 @@ struct drop_times {
 void drop_times_add(struct drop_times *times, uint32_t last, instant now);
 /* Returns the number of the last drop before this millisecond, or a lower one if it is forgotten. */
 uint32_t drop_times_before(const struct drop_times *times, uint32_t last, instant then);
+/* Returns when this drop was noted, or a later time if it is forgotten. */
+instant drop_times_of(const struct drop_times *times, uint32_t number);
 
 #endif

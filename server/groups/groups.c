@@ -196,6 +196,13 @@ uint32_t groups_number_before(struct groups *g, instant steady)
     return drop_times_before(&g->times, (uint32_t)LOAD(g->last_number), steady);
 }
 
+instant groups_time_of(struct groups *g, uint64_t number)
+{
+    LOCKED(&g->lock);
+
+    return drop_times_of(&g->times, (uint32_t)number);
+}
+
 bool groups_are_calm(struct groups *g, uint64_t settled)
 {
     LOCKED(&g->lock);

@@ -96,6 +96,8 @@ void groups_settle(struct groups *groups, uint64_t begun_by);
 uint64_t groups_number(const struct groups *groups);
 /* Returns the lower half of what that was just before this time; see drop_times.h. */
 uint32_t groups_number_before(struct groups *groups, instant steady);
+/* See drop_times_of(). */
+instant groups_time_of(struct groups *groups, uint64_t number);
 /* Returns a number that increases each time a drop is settled. */
 uint64_t groups_settled(const struct groups *groups);
 /* Returns true if no drop has been open since groups_settled() returned `settled`. */

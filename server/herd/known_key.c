@@ -164,6 +164,7 @@ struct fetching_by known_fetch(struct exec *x, const struct key *key, const stru
                              .client = places_owner(x),
                              .drops = store_last_drop(x->store),
                              .dropped = store_last_drop_of(x->store, key, tags),
+                             .store = x->store,
                              .turn = turn_of(x),
                              /* On a busy machine, this turn may have begun long ago. Then a value would seem
                               * to come as soon as it was missed. */

@@ -429,6 +429,11 @@ uint64_t store_last_drop(const struct store *store)
     return groups_number(store->groups);
 }
 
+instant store_drop_time(const struct store *store, uint64_t number)
+{
+    return groups_time_of(store->groups, number);
+}
+
 uint32_t store_last_drop_before(const struct store *store, instant steady)
 {
     return groups_number_before(store->groups, steady);

@@ -470,7 +470,8 @@ void store_settle_drops(struct store *store, uint64_t begun_by);
 /* Returns the number of the last drop that this node knows. It is an argument for
  * store_edit_dropped_since(). */
 uint64_t store_last_drop(const struct store *store);
-/* See groups_number_before() and groups_are_calm(). */
+/* See groups_time_of(), groups_number_before() and groups_are_calm(). */
+instant store_drop_time(const struct store *store, uint64_t number);
 uint32_t store_last_drop_before(const struct store *store, instant steady);
 bool store_drops_are_calm(const struct store *store, uint64_t settled);
 /* Returns true if some drop is still remembered. */

@@ -125,6 +125,7 @@ struct fetching_by {
     bool looks_twice;
     /* A node has just gone, so a multiplexed connection may bring the values for the misses of an old one. */
     bool reconnects;
+    const struct store *store; /* knows the time of `dropped`; NULL: it was just now */
 };
 
 /* Returns true if a load that usually takes so long will end within `ms`, even if it is a little slower. */

@@ -4,6 +4,7 @@
 
 #include "server/base/check.h"
 #include "server/herd/loads/fetching_row.h"
+#include "server/store/store.h"
 
 enum {
     REUSES_SURE = 2,
@@ -80,15 +81,25 @@ void stale_deleted(struct row *r, const struct fetching_by *by)
     overtake(r, by, row_fetches(r), by->copies, true);
 }
 
-/* Returns how many fetches began before the last drop that concerns the key. Those that are only counted are
- * the next ones after the first. */
-static unsigned dropped_since(const struct row *r, const struct fetching_by *by)
+/* Overtakes the fetches that began before the key's last drop. Those that are only counted come after the
+ * first. Each new holder applies the drop again, which must not prolong the refusals. */
+static void apply_drop(struct row *r, const struct fetching_by *by, span horizon)
 {
-    unsigned n = 0;
+    struct stale_guard *g = &r->stale;
+    uint32_t n = 0, old = g->copies ? g->old : 0, was_ms = g->old_ms, latest_ms;
 
     while (n < r->len && fetching_was_dropped(by, r->sent[n].drops))
         n++;
-    return n > 0 ? n + r->more : 0;
+    if (n == 0 || n + r->more <= old)
+        return;
+    overtake(r, by, n + r->more, true, false);
+    latest_ms = (uint32_t)(by->store != NULL ? store_drop_time(by->store, by->dropped) : by->now).ms;
+    if (by->longest.ms > horizon.ms) /* so the refusals may last until `longest` after the drop */
+        latest_ms += (uint32_t)(by->longest.ms - horizon.ms);
+    if (old > 0 && (int32_t)(was_ms - latest_ms) > 0) /* a delete has followed the drop */
+        latest_ms = was_ms;
+    if ((int32_t)(g->old_ms - latest_ms) > 0)
+        g->old_ms = latest_ms;
 }
 
 void stale_catch_up(struct row *r, const struct fetching_by *by, uint16_t flushes)
@@ -96,7 +107,6 @@ void stale_catch_up(struct row *r, const struct fetching_by *by, uint16_t flushe
     struct stale_guard *g = &r->stale;
     int64_t idle_ms = since(by->now, r->last_miss).ms;
     span horizon = stale_horizon(r, by); /* before `lacks_drops` is cleared */
-    unsigned dropped;
 
     if (g->flushes != flushes)
         overtake(r, by, row_fetches(r), by->copies, false);
@@ -106,8 +116,7 @@ void stale_catch_up(struct row *r, const struct fetching_by *by, uint16_t flushe
         g->lacks_drops = false;
     }
     if (fetching_was_dropped(by, g->dropped)) {
-        if ((dropped = dropped_since(r, by)) > (g->copies ? g->old : 0))
-            overtake(r, by, dropped, true, false);
+        apply_drop(r, by, horizon);
         g->dropped = (uint32_t)by->dropped;
         r->lock_passed = false;
         addresses_deleted(&g->addresses);

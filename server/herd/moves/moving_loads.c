@@ -110,6 +110,7 @@ static void give_row(const struct moving_key *m)
                              .now = m->moment.now,
                              .copies = has_rule(m->worker, m->key),
                              .dropped = store_last_drop_of(m->worker->server->store, m->key, NULL),
+                             .store = m->worker->server->store,
                              .late = longest,
                              .lost_after = longest};
     struct load_entry entry = {.kind = LOAD_ROW};
@@ -190,7 +191,7 @@ static void take_row(const struct moving_key *m, struct row *r)
     for (unsigned i = 0; i < r->len; i++) {
         /* The first fetch stands for those that are only counted, and its time may be a later one's. */
         uint32_t ms = i == 0 && r->more > 0 ? r->stale.first_ms : r->sent[i].ms;
-        instant missed = after(by.now, (span){-(int64_t)row_age(ms, by.now)});
+        instant missed = after(by.now, (span){-min_i64(row_age(ms, by.now), longest_load(m->worker).ms)});
         uint32_t drops = drops_before(m, r->sent[i].drops, missed);
 
         r->stale.lacks_drops |=
