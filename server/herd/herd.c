@@ -262,7 +262,7 @@ void herd_note_stale_served(struct exec *x, struct slice name)
 
 /* ---- waiting ---- */
 
-void herd_wake(struct server *server, uint64_t who)
+void herd_wake(void *server, uint64_t who)
 {
     if (who != 0)
         post_later(server, WORKER_MSG_WAKE, NULL, 0, &who, 1);
@@ -438,12 +438,7 @@ void herd_changed(struct server *server, uint8_t db, struct slice name, bool wri
     } while (n == WAKE_TOGETHER);
 }
 
-static void wake_one(void *server, uint64_t who)
-{
-    herd_wake(server, who);
-}
-
 void herd_flushed(struct server *server, int db)
 {
-    waiters_each_first(server->herd->waiters, db, wake_one, server);
+    waiters_each_first(server->herd->waiters, db, herd_wake, server);
 }

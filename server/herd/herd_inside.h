@@ -61,7 +61,7 @@ uint32_t herd_lease_for(struct exec *x, struct prefix prefix);
     } while (0)
 
 /* Lets a waiting request ask again. `who` is 0 or a result of waiters_first(). */
-void herd_wake(struct server *server, uint64_t who);
+void herd_wake(void *server, uint64_t who);
 /* Call this when up to `places` more fetches may begin. Wakes requests for the keys whose turn it is. May be
  * called under the lock of a shard. */
 void herd_call_next(struct server *server, struct limit *limit, instant steady, uint32_t places);

@@ -208,17 +208,14 @@ bool lease_invalidate(struct store_edit *e, uint32_t grace_ms)
     enum lease_state state = lease_state(e);
     instant expires = e->now;
 
-    if (state == LEASE_ABSENT) {
-        store_edit_drop(e); /* an expired negative entry that is only kept because of its lease */
-        return false;
-    }
     /* The grace has begun already: only the lease is removed, and the grace does not begin again. */
     if (e->graced) {
         expires = e->expires;
         herd.grace_ms = e->herd.grace_ms;
     }
-    if (state == LEASE_PENDING || state == LEASE_NEGATIVE || herd.grace_ms == 0 ||
+    /* An absent key may have an expired negative entry that is only kept because of its lease. */
+    if ((state != LEASE_LIVE && state != LEASE_STALE) || herd.grace_ms == 0 ||
         store_edit_mark(e, ITEM_STALE, expires, &herd) != STORE_OK)
         store_edit_drop(e);
-    return true;
+    return state != LEASE_ABSENT;
 }

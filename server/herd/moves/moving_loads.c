@@ -19,11 +19,6 @@ struct moving_key {
     uint64_t changed; /* fetching_time() of the change that stands for all of the donor's; 0: none yet */
 };
 
-static bool has_rule(const struct worker *w, const struct key *key)
-{
-    return known_rule(w->server, key_slice(key)) != NULL;
-}
-
 static span longest_load(const struct worker *w)
 {
     return (span){option_live(w->exec.options, lease_max_ms)};
@@ -35,7 +30,7 @@ static struct forgotten_load unknown_load(const struct worker *w, const struct k
 {
     return (struct forgotten_load){.until = until,
                                    .drops = (uint32_t)store_last_drop(w->server->store) - DROP_TIMES_LONG_AGO,
-                                   .is_deleted = has_rule(w, key)};
+                                   .is_deleted = protect_has_rule(&w->exec, key_slice(key))};
 }
 
 void loads_note_delete(struct worker *w, const struct key *key, span ago)
@@ -53,7 +48,7 @@ void loads_note_lost(struct worker *w, const struct key *key)
     loads_note_delete(w, key, (span){0});
     if (f != NULL)
         fetching_forget(f, key->hash, unknown_load(w, key, after(w->steady, longest_load(w))),
-                        has_rule(w, key), w->steady);
+                        protect_has_rule(&w->exec, key_slice(key)), w->steady);
 }
 
 void loads_follow_routes(struct server *server, const struct routes *before, const struct routes *next)
@@ -75,7 +70,7 @@ struct forgotten_load loads_uncounted(const struct worker *w, const struct key *
     instant lost_until = {f->lost_until_ms};
     struct forgotten_load load = forgotten_find(f->forgotten, key->hash, false, w->steady);
 
-    if (load.until.ms != 0 && has_rule(w, key))
+    if (load.until.ms != 0 && protect_has_rule(&w->exec, key_slice(key)))
         load = fetching_find_forgotten_copy(f, key->hash, w->steady);
     if (!load.is_deleted && r != NULL && is_before(w->steady, lost_until) &&
         r->failed_over[routes_granule(r, slot_of_key(key_slice(key)))])
@@ -108,7 +103,7 @@ static void give_row(const struct moving_key *m)
     span longest = longest_load(m->worker);
     struct fetching_by by = {.key = m->key->hash,
                              .now = m->moment.now,
-                             .copies = has_rule(m->worker, m->key),
+                             .copies = protect_has_rule(&m->worker->exec, key_slice(m->key)),
                              .dropped = store_last_drop_of(m->worker->server->store, m->key, NULL),
                              .store = m->worker->server->store,
                              .late = longest,
@@ -231,7 +226,8 @@ static void take_forgotten(const struct moving_key *m, struct forgotten_load loa
 
     load.until.ms = min_i64(load.until.ms, after(m->moment.now, longest).ms);
     load.drops = drops_before(m, load.drops, after(m->moment.now, (span){-longest.ms}));
-    fetching_forget(m->fetching, m->key->hash, load, has_rule(m->worker, m->key), m->worker->steady);
+    fetching_forget(m->fetching, m->key->hash, load, protect_has_rule(&m->worker->exec, key_slice(m->key)),
+                    m->worker->steady);
 }
 
 static void take_entry(struct moving_key *m, struct load_entry *entry)
