@@ -11,12 +11,16 @@ def play(s):
     s.start(4)
     s.until_agreed(moving=True)
     taken = set(s.some_keys_of(4, 1000))
-    waiting = [key for key in keys if key in taken][-1]
     client = s.client(2)
     assert client("EXISTS", s.key_of(4, "other:")) == 0  # connects the two nodes
     with s.routes([(1, 4)], latency=0.2):
-        client.send(["STRLEN", waiting])
-        sleep(0.1)
+        for key in [key for key in keys if key in taken][:-6:-1]:
+            client.send(["STRLEN", key])
+            sleep(0.1)
+            if s.info(4, "blocked_clients"):
+                break
+            with s.within(0.01):
+                assert client.receive() == 30000  # this key had moved already
         assert s.info(4, "blocked_clients") == 1
         with s.cut([2], [4]), s.within(6):
             assert client.receive() == 30000

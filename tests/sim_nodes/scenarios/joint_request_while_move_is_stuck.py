@@ -19,6 +19,6 @@ def play(s):
             for client, key in zip(clients, keys):
                 client.send(["EVAL", "return redis.call('EXISTS', ARGV[1])", 0, key])
             replies = [client.reply() for client in clients]
-        given_away = set(keys[20:]) - set(s.some_keys_of(2, 60))
+        given_away = set(keys[20:]) - {*s.some_keys_of(2, 60), *s.some_keys_of(1, 500)}  # a join also moves slots to node 1
         failed = {key for key, reply in zip(keys, replies) if "CLUSTERDOWN" in str(reply)}
         assert given_away and given_away <= failed, replies
