@@ -1,4 +1,5 @@
 """A request needs more queues than the joint node has room for. It gets an error, and no job is lost."""
+from machine import sleep
 from scenarios.common import room
 
 SETUP = {"options": {"maxmemory": "16mb", "keep": "queue:*", "keep-memory": "13mb", "pack": "no"}}
@@ -7,7 +8,9 @@ JOBS = 3
 
 def play(s):
     queues, job = room.names("queue:", 190), room.value(50000)
-    room.send_all(s, 1, (["RPUSH", queue, *[job] * JOBS] for queue in queues))
+    for some in queues[:95], queues[95:]:
+        room.send_all(s, 1, (["RPUSH", queue, *[job] * JOBS] for queue in some))
+        sleep(0.5)  # self-check drops its copy of the kept keys at its next look. Until then, it counts as clients' memory
     assert s.ask(1, "BRPOP", *queues[:70], 1) == [queues[0], job]  # beyond keep-memory, but not beyond maxmemory
     assert s.error_of(1, "BRPOP", *queues, 1).startswith("OOM a key has to move")
     assert s.pipeline(2, (["LLEN", queue] for queue in queues)) == [JOBS - 1] + [JOBS] * (len(queues) - 1)
