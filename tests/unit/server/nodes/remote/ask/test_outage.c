@@ -17,8 +17,9 @@ static struct worker worker;
 static struct links links = {.worker = &worker, .by_member = (struct link *[]){&only_link}, .members = 1};
 static struct options options = {.cluster_forward_timeout = TIMEOUT_MS};
 static struct session session;
+static struct server server;
 static const struct exec x = {
-    .worker = &worker, .options = &options, .session = &session, .steady = {NOW_MS}};
+    .server = &server, .worker = &worker, .options = &options, .session = &session, .steady = {NOW_MS}};
 
 static int reset(void **state)
 {
