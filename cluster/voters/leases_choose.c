@@ -14,8 +14,8 @@ int64_t leases_gone_us(const struct cluster *c, int64_t since_us)
 
 /* ---- the voters ----------------------------------------------------------- */
 
-/* No leases precede record 0, so the end of the voter's silence is enough there. The next record
- * ends all vouches without a revouch, and a stale entry can keep the holder out for two leases. */
+/* No leases precede record 0, so the end of the voter's silence is enough there. Under a joint record,
+ * the voter also waits for its revouches, because a stale entry can keep the holder out for two leases. */
 static bool has_waited(const struct cluster *c)
 {
     const struct leases *l = c->leases;

@@ -13,7 +13,7 @@ enum {
     DRAIN_EVERY = 4,  /* readers wait for a quiet key at most for one of so many periods */
 };
 
-/* Until its first value, nobody knows whether this key is much slower than others of its kind. With
+/* Before the first value, the node cannot know whether the key is much slower than others of its kind. With
  * `lacks_drops`, only the donor may have seen the drop that shows the key to be a copy. */
 span stale_horizon(const struct row *r, const struct fetching_by *by)
 {
