@@ -293,6 +293,15 @@ static bool may_grant_later(const struct serving_lease *lease, const struct gran
     return !lease_is_takeover(lease) || data_epoch_covers(&lease->copied, &reply->data_epoch);
 }
 
+/* A request for a raised epoch may overtake an earlier one, which the voter then refuses. */
+static bool is_for_other_epoch(const struct serving_lease_terms *terms, const struct serving_lease *lease,
+                               const struct grant_reply *reply)
+{
+    if (data_epoch_compare(&reply->data_epoch, &lease->data_epoch) != 0)
+        return reply->granted;
+    return !reply->granted && reply->data_epoch.founder == terms->self && reply->data_epoch.transfers == 0;
+}
+
 bool serving_lease_answered(const struct serving_lease_terms *terms, struct serving_lease *lease,
                             unsigned voter, int64_t asked_us, const struct grant_reply *reply, int64_t now)
 {
@@ -302,7 +311,8 @@ bool serving_lease_answered(const struct serving_lease_terms *terms, struct serv
     CHECK(voter < terms->voters);
     serving_lease_lapse(terms, lease, now);
     rise(&lease->highest, &reply->data_epoch);
-    if (lease->state == LEASE_IDLE || is_late(terms, answer, asked_us, now) || (reply->granted && order != 0))
+    if (lease->state == LEASE_IDLE || is_late(terms, answer, asked_us, now) ||
+        is_for_other_epoch(terms, lease, reply))
         return false;
     *answer = (struct lease_answer){
         .asked_us = asked_us, .mark = reply->mark, .vouches = reply->vouches, .revouches = reply->revouches};

@@ -461,6 +461,24 @@ static void answers_that_do_not_count(void **state)
     assert_int_equal(t.data_epoch.number, 4);
 }
 
+static void the_refusal_of_an_overtaken_request_does_not_end_the_lease(void **state)
+{
+    struct serving_lease t = {0};
+    struct grant_request overtaken;
+    struct grant_reply refusal;
+
+    (void)state;
+    serving_lease_begin(&alice, &t);
+    assert_true(!hears(&alice, &t, 0) && hears(&alice, &t, 1));
+    overtaken = serving_lease_question(&alice, &t, 0, 0, now);
+    serving_lease_raise_epoch(&alice, &t);
+    hears(&alice, &t, 0);
+    refusal = voter_ask(&voters[0], ALICE, &overtaken, now);
+    assert_false(refusal.granted);
+    serving_lease_answered(&alice, &t, 0, now, &refusal, now);
+    assert_true(lease_runs(&t));
+}
+
 static void a_transfer_is_taken_once(void **state)
 {
     struct serving_lease from = {0}, to = {0};
@@ -550,6 +568,7 @@ int main(void)
                                        TEST(items_are_renamed_to_get_past_a_later_data_epoch),
                                        TEST(saved_items_have_the_data_epoch_that_most_voters_know),
                                        TEST(answers_that_do_not_count),
+                                       TEST(the_refusal_of_an_overtaken_request_does_not_end_the_lease),
                                        TEST(a_transfer_is_taken_once),
                                        TEST(a_transfer_is_taken_by_who_had_wanted_it),
                                        TEST(advice)};
