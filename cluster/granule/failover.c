@@ -19,10 +19,6 @@ enum {
  * first, or may have died unnoticed. Neither takes less time if the leases are short. */
 enum { DATA_EPOCH_WAITS_US = 8 * 1000 * 1000 };
 
-/* A claim skips so many numbers for each fence that its manifest counts. So if two standbys split the voters,
- * the outdated one sees a higher number than its own, and withdraws (leases_wait.c). */
-enum { NUMBERS_PER_FENCE = 64 };
-
 static int64_t after(const struct cluster *c, int64_t since_us, int quarters)
 {
     return since_us + c->options.lease_us / 4 * quarters;
@@ -92,7 +88,8 @@ static bool find_replica(const struct cluster *c, unsigned g, struct claim *clai
             claim->manifest_entry.recipient.boots > 0)
             return false;
     }
-    return data_epoch_compare(&c->granules[g].failover.refused, &claim->manifest_entry.data_epoch) != 0;
+    return data_epoch_compare(&c->granules[g].failover.refused, &claim->manifest_entry.data_epoch) != 0 ||
+           (c->granules[g].failover.claim.may_resume && process_equals(&claim->dead, &c->leases->succeeded));
 }
 
 bool leases_may_take_over(const struct cluster *c, unsigned g)
@@ -210,6 +207,15 @@ static bool may_succeed_later(struct cluster *c, unsigned g)
     return is_held && !serving_lease_is_hopeless(&c->leases->terms, lease) && awaits_holder(c, g);
 }
 
+/* Returns true if the other votes may have gone to an older standby, which is about to withdraw. */
+static bool outranks_rivals(const struct cluster *c, const struct granule *granule)
+{
+    return granule->failover.claim.manifest_entry.fence_count > 0 &&
+           is_dead(c, &granule->failover.claim.dead) &&
+           granule->lease.highest.number == granule->lease.data_epoch.number &&
+           !serving_lease_is_hopeless(&c->leases->terms, &granule->lease);
+}
+
 void failover_review(struct cluster *c, unsigned g, enum serving_lease_advice advice)
 {
     struct serving_lease *lease = &c->granules[g].lease;
@@ -219,11 +225,14 @@ void failover_review(struct cluster *c, unsigned g, enum serving_lease_advice ad
     CHECK(lease->state == LEASE_ASKS_WITH_REPLICA); /* after a withdrawal, the voters vouch for the holder */
     if (!cluster_has_quorum(c))
         claim->since_us = cluster_now(c);
-    if (advice == SERVING_LEASE_GO_ON && waits(c, g, WAIT_TAKEOVER, after(c, claim->since_us, CLAIM_LASTS)))
+    if ((advice == SERVING_LEASE_GO_ON || outranks_rivals(c, &c->granules[g])) &&
+        waits(c, g, WAIT_TAKEOVER, after(c, claim->since_us, CLAIM_LASTS)))
         return;
     /* A holder that is back may fail again. */
     if (claim->is_transfer || (cluster_life(c, &claim->dead) != HOLDER_LIVES && !may_succeed_later(c, g)))
         *(claim->has_replica ? &failover->refused : &failover->refused_offer) = lease->copied;
+    claim->may_resume = claim->has_replica && !failover_claims_rest(c, g) &&
+                        !serving_lease_is_hopeless(&c->leases->terms, lease);
     failover->withdrawn = lease->data_epoch;
     failover->withdraws_us = cluster_now(c) + WITHDRAWAL_LEASES * c->options.lease_us;
     granule_release(c, g);

@@ -12,15 +12,10 @@ void voter_start(struct voter_state *s, struct grant_entry *entries, unsigned gr
                  int64_t lease_us, uint64_t rng, int64_t now)
 {
     CHECK(granules > 0 && lease_us >= VOTER_DRIFT);
-    memset(entries, 0, granules * sizeof *entries);
-    *s = (struct voter_state){.entries = entries,
-                              .granules = granules,
-                              .list = list,
-                              .lease_us = lease_us,
-                              .silent_until_us = now + lease_us + lease_us / VOTER_DRIFT,
-                              .latest_us = now,
-                              .mark = rng,
-                              .first_mark = rng};
+    *s = (struct voter_state){.entries = entries, .granules = granules, .list = list, .lease_us = lease_us};
+    s->mark = s->first_mark = rng;
+    voter_start_over(s, now);
+    s->is_dirty = false;
 }
 
 void voter_forget(struct voter_state *s)
@@ -228,18 +223,29 @@ static bool is_taken_over(const struct voter_state *s, uint64_t holder, uint64_t
     return false;
 }
 
-static void begin_takeover(struct voter_state *s, uint64_t holder, uint64_t standby, int64_t now)
+/* Returns the last takeover from this holder, or else the one that ends first. */
+static struct takeover *takeover_place(struct voter_state *s, uint64_t holder)
 {
     struct takeover *place = s->takeovers;
 
-    for (struct takeover *t = s->takeovers; t < s->takeovers + TAKEOVERS_MAX; t++) {
-        if (t->holder == holder) {
-            place = t;
-            break;
-        }
-        place = t->until_us < place->until_us ? t : place;
-    }
-    *place = (struct takeover){holder, standby, now, now, now + TAKEOVER_LEASES * s->lease_us};
+    for (struct takeover *t = s->takeovers; t < s->takeovers + TAKEOVERS_MAX && place->holder != holder; t++)
+        place = t->holder == holder || t->until_us < place->until_us ? t : place;
+    return place;
+}
+
+static bool follows_fence(const struct grant_request *q)
+{
+    return q->data_epoch.number > q->copied.number + NUMBERS_PER_FENCE;
+}
+
+/* Valid replicas differ only after a fence. Other claims may run together, such as those with offers. */
+static bool has_rival(struct voter_state *s, const struct grant_entry *e, uint64_t asker,
+                      const struct grant_request *q, int64_t now)
+{
+    const struct takeover *t = takeover_place(s, e->holder);
+
+    return has_copies(e, q) && e->holder != asker && t->holder == e->holder && t->standby != asker &&
+           now < t->until_us && (t->follows_fence || follows_fence(q));
 }
 
 /* A standby renews at least in every second round, and asks for all that it still claims in each round. */
@@ -256,11 +262,15 @@ static void note_renewal(struct voter_state *s, uint64_t asker, int64_t now)
     }
 }
 
-static void end_takeover(struct voter_state *s, uint64_t holder, uint64_t standby)
+static void end_takeover_if_withdrawn(struct voter_state *s, uint64_t holder, uint64_t standby)
 {
-    for (struct takeover *t = s->takeovers; t < s->takeovers + TAKEOVERS_MAX; t++)
-        if (t->holder == holder && t->standby == standby)
-            t->until_us = 0;
+    struct takeover *t = takeover_place(s, holder);
+
+    for (const struct grant_entry *e = s->entries; e < s->entries + s->granules; e++)
+        if (e->holder == standby && e->claim_us != 0 && e->former.holder == holder)
+            return;
+    if (t->holder == holder && t->standby == standby)
+        t->until_us = 0;
 }
 
 static bool is_ceded(const struct voter_state *s, const struct grant_entry *e, int64_t now)
@@ -270,9 +280,11 @@ static bool is_ceded(const struct voter_state *s, const struct grant_entry *e, i
 
 /* Includes grants that end soon, because those of one holder may end a round apart. Leaves out fresh grants,
  * because the holder may be a donor that is still alive. */
-static void side_with_standby(struct voter_state *s, uint64_t holder, uint64_t standby, int64_t now)
+static void side_with_standby(struct voter_state *s, uint64_t holder, uint64_t standby,
+                              const struct grant_request *q, int64_t now)
 {
-    begin_takeover(s, holder, standby, now);
+    *takeover_place(s, holder) =
+        (struct takeover){holder, standby, now, now, now + TAKEOVER_LEASES * s->lease_us, follows_fence(q)};
     for (struct grant_entry *e = s->entries; e < s->entries + s->granules; e++)
         if (is_vouched_for(e, holder) && e->until_us - now < s->lease_us / 2)
             e->ceded_us = now + s->lease_us;
@@ -342,16 +354,17 @@ struct grant_reply voter_ask(struct voter_state *s, uint64_t asker, const struct
         e->vouches = e->vouches || serves;
         e->revouches = e->revouches || (s->joint && serves);
         e->claim_us = q->serving || e->claim_us == 0 ? 0 : now + CLAIM_LEASES * s->lease_us;
-    } else if (order <= 0 || !is_free(s, e, asker, q, now) ||
+    } else if (order <= 0 || !is_free(s, e, asker, q, now) || has_rival(s, e, asker, q, now) ||
                (q->copied.number > 0 && e->vouches && !has_copies(e, q))) {
+        bool must_wait = has_rival(s, e, asker, q, now) || awaits_claim(s, e, asker, q, now);
+
         if (has_copies(e, q))
             e->reserved_us = now + s->lease_us / RESERVED_PART;
-        return (struct grant_reply){.data_epoch = e->data_epoch,
-                                    .is_withheld = awaits_claim(s, e, asker, q, now)};
+        return (struct grant_reply){.data_epoch = e->data_epoch, .is_withheld = must_wait};
     } else {
         same = unchanged || data_epoch_continues(&e->data_epoch, &q->data_epoch) || has_copies(e, q);
-        if (has_copies(e, q) && e->holder != asker && now >= e->until_us)
-            side_with_standby(s, e->holder, asker, now);
+        if (has_copies(e, q) && e->holder != asker && (now >= e->until_us || follows_fence(q)))
+            side_with_standby(s, e->holder, asker, q, now);
         note_claim(s, e, q->copied.number > 0 && e->holder != asker, now);
         if (e->holder != asker)
             e->before_us = 0;
@@ -424,7 +437,6 @@ void voter_withdraw(struct voter_state *s, uint64_t asker, unsigned granule,
     CHECK(granule < s->granules);
     if (e->claim_us == 0 || e->holder != asker || data_epoch_compare(&e->data_epoch, data_epoch) != 0)
         return;
-    end_takeover(s, e->former.holder, asker);
     *e = (struct grant_entry){.data_epoch = e->former.data_epoch,
                               .holder = e->former.holder,
                               .mark = e->former.mark,
@@ -433,6 +445,7 @@ void voter_withdraw(struct voter_state *s, uint64_t asker, unsigned granule,
                               .reserved_us = e->former.vouches ? now + s->lease_us / RESERVED_PART : 0,
                               .vouches = e->former.vouches,
                               .revouches = e->former.revouches};
+    end_takeover_if_withdrawn(s, e->holder, asker);
     note_change(s, e);
 }
 

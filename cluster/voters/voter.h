@@ -35,7 +35,7 @@
  * have changes that the standby lacks, and half of an atomic request must not survive. The first grant to a
  * standby thus decides about its whole replica: the holder gets nothing until the standby has withdrawn, or
  * has been in contact with the voter for a lease, in which it can ask for the rest. If the standby stays
- * silent, this ends after TAKEOVER_LEASES.
+ * silent, this ends after TAKEOVER_LEASES. After a fence, the same holds between the old and new standby.
  * (9) In a split vote, neither node gets a majority. A standby that gives up without having served
  * *withdraws* its claim, and the voter restores its former entry, as if the standby's requests had been lost.
  * While the claim may be open, the voter does not answer the former holder, because a refusal would make that
@@ -59,6 +59,10 @@ enum {
     TAKEOVER_LEASES = 10, /* shorter than a holder waits for voters; see leases_wait.c */
     VOTER_DRIFT = 11      /* chronyd corrects a clock by making it up to one part in 12 slower or faster */
 };
+
+/* A claim skips so many numbers for each fence that its manifest counts. So if two standbys split the voters,
+ * the outdated one sees a higher number than its own, and withdraws (leases_wait.c). */
+enum { NUMBERS_PER_FENCE = 64 };
 
 /* Identifies one history of a granule's items. A node that starts without items takes a number above all that
  * it has received, and adds its own name as `founder`. Each time the items are transferred to another node,
@@ -148,6 +152,7 @@ struct takeover {
     int64_t heard_us;   /* the standby's last grant or renewal */
     int64_t contact_us; /* its last grant, or the first renewal after a silence */
     int64_t until_us;   /* 0: it has ended */
+    bool follows_fence; /* see NUMBERS_PER_FENCE */
 };
 
 struct voter_state {

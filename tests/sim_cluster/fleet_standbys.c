@@ -321,6 +321,16 @@ void fleet_add_second_standby(struct fleet *f, unsigned node, unsigned second)
     replica->is_second = true;
 }
 
+void fleet_add_standby_after_fence(struct fleet *f, unsigned node, unsigned next)
+{
+    struct fleet_replica *replica = add_replica(&f->nodes[next], &f->nodes[node]);
+
+    write_replica(&f->nodes[node], replica);
+    replica->fence_count++;
+    for (unsigned g = 0; g < granules_in(f); g++)
+        replica->manifest[g].data_epoch.transfers++;
+}
+
 void fleet_drop_replica(struct fleet *f, unsigned node)
 {
     CHECK(fleet_standby_of(f, node) < f->count);

@@ -73,12 +73,20 @@ static void an_ill_holder_does_not_discard_its_last_replica(void **state)
     each_mistake_is_found(&fence_model);
 }
 
+static void one_of_two_standbys_gets_all_granules(void **state)
+{
+    (void)state;
+    no_story_breaks_the_rules(&rivals_model);
+    each_mistake_is_found(&rivals_model);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(a_granule_that_is_given_away_survives_a_crash),
                                        cmocka_unit_test(an_item_that_moves_with_its_granule_survives_a_crash),
                                        cmocka_unit_test(a_guest_of_the_joint_node_survives_a_crash),
-                                       cmocka_unit_test(an_ill_holder_does_not_discard_its_last_replica)};
+                                       cmocka_unit_test(an_ill_holder_does_not_discard_its_last_replica),
+                                       cmocka_unit_test(one_of_two_standbys_gets_all_granules)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -15,13 +15,13 @@
 enum { MANY = 6, SEEDS = 5 };
 
 /* With some seeds, a lease is shorter than the time in which a death is noticed. */
-static struct fleet *with_standbys(unsigned nodes, unsigned seed)
+static struct fleet *with_granules(unsigned granules, unsigned nodes, unsigned seed)
 {
     struct fleet *f;
 
     fleet_strict = true;
     f = fleet_new(nodes, seed);
-    f->options.rules.granules = GRANULES_MIN;
+    f->options.rules.granules = granules;
     f->options.lease_us /= seed % 5 == 4 ? 4 : 1;
     f->standby = true;
     fleet_start_acquainted(f);
@@ -29,6 +29,11 @@ static struct fleet *with_standbys(unsigned nodes, unsigned seed)
     for (unsigned i = 0; i < nodes; i++)
         assert_true(fleet_is_protected(f, i));
     return f;
+}
+
+static struct fleet *with_standbys(unsigned nodes, unsigned seed)
+{
+    return with_granules(GRANULES_MIN, nodes, seed);
 }
 
 /* Runs until all granules are served by their owners, which have read their keys. */
@@ -162,6 +167,51 @@ static void a_second_standby_waits_for_the_first(void **state)
         assert_int_equal(counters->takeovers - before, share);
         ends_without_loss(f);
     }
+}
+
+static uint64_t takeovers_of(const struct fleet *f, unsigned node)
+{
+    return cluster_counters(f->nodes[node].cluster)->takeovers;
+}
+
+/* Each claim needs several datagrams, which arrive in any order. If the holder was a voter, the vote may be
+ * tied. */
+static void one_standby_gets_all_granules_after_a_deferred_fence(void **state)
+{
+    (void)state;
+    for (unsigned seed = 0; seed < 2 * SEEDS; seed++) {
+        struct fleet *f = with_granules(1024, MANY, seed);
+        unsigned victim = seed % MANY, old = fleet_standby_of(f, victim), next = another_than(old, victim);
+        uint64_t of_old = takeovers_of(f, old), of_next = takeovers_of(f, next);
+
+        fleet_add_standby_after_fence(f, victim, next);
+        crash(f, victim, true);
+        world_set_network(f->world, (struct world_network){.jitter_us = 20 * FLEET_MS, .loss = 0.1});
+        calm_down(f);
+        if (takeovers_of(f, old) > of_old && takeovers_of(f, next) > of_next)
+            fail_msg("both standbys have taken over with seed %u", seed);
+        ends_without_loss(f);
+    }
+}
+
+/* The claim for one granule has run out just before the voters grant the others. */
+static void a_standby_that_wins_after_all_claims_what_it_has_given_up(void **state)
+{
+    struct fleet *f = with_standbys(MANY, 0);
+    struct cluster *standby = f->nodes[fleet_standby_of(f, 3)].cluster;
+    unsigned g = 0;
+
+    (void)state;
+    while (!fleet_serves(f, 3, g))
+        g++;
+    crash(f, 3, false);
+    for (int64_t us = 0; standby->granules[g].lease.state != LEASE_ASKS_WITH_REPLICA; us += FLEET_MS) {
+        assert_true(us < f->options.lease_us);
+        fleet_run(f, FLEET_MS);
+    }
+    failover_review(standby, g, SERVING_LEASE_BEGIN);
+    assert_int_equal(standby->granules[g].lease.state, LEASE_IDLE);
+    ends_without_loss(f);
 }
 
 static void a_standby_that_was_fenced_does_not_harm_the_next_one(void **state)
@@ -647,6 +697,8 @@ int main(void)
         cmocka_unit_test(a_voter_is_not_protected_while_it_cannot_reach_another_one),
         cmocka_unit_test(a_calm_node_looks_only_at_its_own_granules),
         cmocka_unit_test(a_second_standby_waits_for_the_first),
+        cmocka_unit_test(one_standby_gets_all_granules_after_a_deferred_fence),
+        cmocka_unit_test(a_standby_that_wins_after_all_claims_what_it_has_given_up),
         cmocka_unit_test(a_standby_that_was_fenced_does_not_harm_the_next_one),
         cmocka_unit_test(a_standby_that_was_refused_can_take_over_later),
         cmocka_unit_test(standby_and_owner_do_not_outbid_each_other),

@@ -185,6 +185,33 @@ static void a_takeover_ends_when_the_standby_has_had_time_or_withdraws(void **st
     }
 }
 
+/* Two nodes claim Alice's granules. The first one gets two of them, and withdraws these one by one. */
+static void after_a_fence_a_voter_sides_with_one_standby(void **state)
+{
+    enum { OFFERS, OLD_IS_FIRST, NEW_IS_FIRST, NEW_IS_EARLY, RIVAL = 99 };
+    struct data_epoch its = data_epoch(1, ALICE, 0), none = {0};
+
+    for (int kind = OFFERS; kind <= NEW_IS_EARLY; kind++) {
+        unsigned fences = kind >= NEW_IS_FIRST, rivals_fences = kind == OLD_IS_FIRST;
+        struct data_epoch claim = data_epoch(2 + fences * NUMBERS_PER_FENCE, BOB, 0);
+        struct grant_request rivals = {2, data_epoch(2 + rivals_fences * NUMBERS_PER_FENCE, RIVAL, 0), false,
+                                       0, data_epoch(1, ALICE, rivals_fences)};
+
+        set_up(state);
+        for (unsigned g = 0; g < 3; g++)
+            assert_true(grants(ALICE, g, its, none));
+        now += kind == NEW_IS_EARLY ? 0 : T;
+        for (unsigned g = 0; g < 2; g++)
+            assert_true(grants(BOB, g, claim, data_epoch(1, ALICE, fences)));
+        now += T;
+        for (unsigned g = 0; g < 2 && kind != OFFERS; g++) {
+            assert_true(voter_ask(&voters[0], RIVAL, &rivals, now).is_withheld);
+            voter_withdraw(&voters[0], BOB, g, &claim, now);
+        }
+        assert_true(voter_ask(&voters[0], RIVAL, &rivals, now).granted);
+    }
+}
+
 /* Alice has served, or the voter is new. Then Bob claims the granule, and the voters may begin to change. */
 static void a_withdrawn_claim_leaves_no_trace(void **state)
 {
@@ -555,6 +582,7 @@ int main(void)
                                        TEST(a_node_that_serves_need_not_wait_for_standbys),
                                        TEST(a_voter_sides_with_the_holder_or_its_standby_for_all_granules),
                                        TEST(a_takeover_ends_when_the_standby_has_had_time_or_withdraws),
+                                       TEST(after_a_fence_a_voter_sides_with_one_standby),
                                        TEST(a_withdrawn_claim_leaves_no_trace),
                                        TEST(a_voter_that_does_not_vouch_grants_to_any_standby),
                                        TEST(copies_with_more_transfers_count_at_once),
