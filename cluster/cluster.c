@@ -326,13 +326,6 @@ static bool sees_majority(const struct cluster *c)
     return 2 * membership_live(c->members) > known;
 }
 
-/* Waits until nothing changes any more, because after a partition the nodes find each other one by one. */
-static void look_around(struct cluster *c, int64_t now)
-{
-    if (c->cut_off && cluster_is_calm(c, now) && sees_majority(c))
-        c->cut_off = false;
-}
-
 /* A suspicion does not change the view. But its record, or the refutation, may be the first with a new
  * weight. */
 static bool has_other_weight(const struct cluster *c, const struct record *r)
@@ -462,7 +455,9 @@ static void on_alarm(void *owner)
         c->member_us = NEVER_US;
         c->member_user.alarm(c->member_user.owner);
     }
-    look_around(c, now);
+    /* Wait until nothing changes any more, because after a partition the nodes find each other one by one. */
+    if (c->cut_off && cluster_is_calm(c, now) && sees_majority(c))
+        c->cut_off = false;
     claims_decide(c, now);
     leases_decide(c, now);
     if (now >= c->publish_us)

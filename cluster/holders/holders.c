@@ -8,27 +8,21 @@
 
 struct holders {
     unsigned granules;
-    struct held *all;
     uint64_t bucket[HOLDERS_BUCKETS];
+    struct held all[];
 };
 
 struct holders *holders_new(unsigned granules)
 {
-    struct holders *h = calloc(1, sizeof *h);
+    struct holders *h = calloc(1, sizeof *h + granules * sizeof *h->all);
 
-    if (h == NULL || (h->all = calloc(granules, sizeof *h->all)) == NULL) {
-        free(h);
-        return NULL;
-    }
-    h->granules = granules;
+    if (h != NULL)
+        h->granules = granules;
     return h;
 }
 
 void holders_free(struct holders **h)
 {
-    if (*h == NULL)
-        return;
-    free((*h)->all);
     free(*h);
     *h = NULL;
 }

@@ -84,8 +84,8 @@ static void send_packet(struct membership *m, uint64_t stream, struct packet *pa
 
 /* Sends the records of these buckets, up to the member `end`. Leaves out the records that the other node has
  * sent in this session with the same content. */
-static void send_some(struct membership *m, const struct gossip_session *s, uint32_t buckets, bool answer,
-                      uint32_t end)
+static void send_records(struct membership *m, const struct gossip_session *s, uint32_t buckets, bool answer,
+                         uint32_t end)
 {
     struct message sync = {.type = MESSAGE_SYNC, .sync = {.buckets = buckets, .answer = answer}};
     uint64_t stream = s->stream;
@@ -110,11 +110,6 @@ static void send_some(struct membership *m, const struct gossip_session *s, uint
         packet_put(&packet, &sync);
     }
     send_packet(m, stream, &packet);
-}
-
-static void send_records(struct membership *m, const struct gossip_session *s, uint32_t buckets, bool answer)
-{
-    send_some(m, s, buckets, answer, roster_end(m->roster));
 }
 
 /* Merges a record, and remembers if the other node already knows all that this node knows about the
@@ -151,7 +146,7 @@ static void begin(struct membership *m, const struct address *to, uint32_t bucke
     if (asks_enough(m) || !has_room(m, true) || (stream = m->out.open_stream(m->out.ctx, to)) == 0)
         return;
     m->counters.exchanges_begun++;
-    send_records(m, session_new(m, stream, SESSION_ASKED), buckets, true);
+    send_records(m, session_new(m, stream, SESSION_ASKED), buckets, true, roster_end(m->roster));
 }
 
 /* If a node was restarted without seeds, other nodes that knew it still probe it. So it finds out that it is
@@ -208,7 +203,7 @@ static void message_in(struct membership *m, uint64_t stream, const struct messa
         hurry(m, s);
         if (s->kind == SESSION_SERVED && message->sync.answer) {
             m->counters.exchanges_served++;
-            send_records(m, s, message->sync.buckets, false);
+            send_records(m, s, message->sync.buckets, false, roster_end(m->roster));
         } else {
             session_close(m, s);
         }
@@ -226,22 +221,18 @@ void exchange_message(struct membership *m, uint64_t stream, const struct messag
 {
     struct gossip_session *s = session_find(m, stream);
     struct message message;
-    struct slice rest = bytes;
-    bool good = packet_open(&rest), first;
+    bool good = packet_open(&bytes), first = s == NULL;
 
-    if (!m->started || (s == NULL && !has_room(m, false))) {
+    if (!m->started || (first && !has_room(m, false))) {
         m->counters.sessions_refused++;
         m->out.close_stream(m->out.ctx, stream);
         return;
     }
-    first = s == NULL;
     if (first)
         s = session_new(m, stream, SESSION_SERVED);
-    while (good && rest.len > 0)
+    for (struct slice rest = bytes; good && rest.len > 0;)
         good = packet_take(&rest, &message);
     m->counters.packets_bad += !good;
-    if (good)
-        packet_open(&bytes);
     if (!good || (first && !belongs_here(m, from, bytes, true))) {
         session_close(m, s);
         return;
@@ -268,18 +259,16 @@ static void ask_next_seed(struct membership *m, enum stream_end why)
 void exchange_ended(struct membership *m, uint64_t stream, enum stream_end why)
 {
     struct gossip_session *s = session_find(m, stream);
-    struct node_id target;
-    bool probe;
+    struct gossip_session ended;
 
     if (s == NULL)
         return;
     if (s->kind == SESSION_ASKED)
         ask_next_seed(m, why);
-    target = s->target;
-    probe = s->kind == SESSION_PROBE;
+    ended = *s;
     session_drop(m, s);
-    if (probe && why == STREAM_REFUSED)
-        probe_refused(m, &target);
+    if (ended.kind == SESSION_PROBE && why == STREAM_REFUSED)
+        probe_refused(m, &ended.target);
 }
 
 void exchange_probe(struct membership *m, uint32_t member, uint32_t seq)
@@ -350,15 +339,6 @@ static uint32_t pick_dead(const struct membership *m)
     return chosen;
 }
 
-static bool is_known_address(const struct membership *m, const struct address *address)
-{
-    for (uint32_t i = 0; i < roster_end(m->roster); i++)
-        if (roster_used(m->roster, i) && roster_at(m->roster, i)->record.state <= MEMBER_SUSPECT &&
-            address_equals(&roster_at(m->roster, i)->record.address, address))
-            return true;
-    return false;
-}
-
 /* Returns the next seed at which there is no known node, or NULL. A node that is alone first asks all likely
  * seeds. Later, every second one is likely. There may be many old addresses, and two halves of a cluster must
  * not stay apart until each node has tried all of them. */
@@ -373,7 +353,7 @@ static const struct address *next_seed(struct membership *m)
 
         m->likely_last = likely;
         m->likely_first -= m->likely_first > 0;
-        if (!is_known_address(m, seed))
+        if (membership_living_at(m, seed) == NULL)
             return seed;
     }
     return NULL;
@@ -389,7 +369,7 @@ static void greet(struct membership *m)
         return;
     stream = m->out.open_stream(m->out.ctx, &m->met[--m->met_count]);
     if (stream != 0)
-        send_some(m, session_new(m, stream, SESSION_ASKED), (uint32_t)ALL_BUCKETS, true, SELF + 1);
+        send_records(m, session_new(m, stream, SESSION_ASKED), (uint32_t)ALL_BUCKETS, true, SELF + 1);
 }
 
 /* Contacts one failed member, and one seed that is not a known member. A digest is enough, because a node
@@ -426,7 +406,7 @@ static void contact_other_seeds(struct membership *m)
         return;
     m->has_contacted_seeds = true;
     for (size_t i = 0; i < m->seed_count; i++)
-        if (!is_known_address(m, &m->seeds[i]))
+        if (membership_living_at(m, &m->seeds[i]) == NULL)
             send_contact(m, &m->seeds[i]);
 }
 
@@ -489,7 +469,5 @@ void exchange_decide(struct membership *m, int64_t now)
 
 int64_t exchange_next_us(const struct membership *m)
 {
-    int64_t at = m->exchange_us < m->reconnect_us ? m->exchange_us : m->reconnect_us;
-
-    return m->session_us < at ? m->session_us : at;
+    return sooner(sooner(m->exchange_us, m->reconnect_us), m->session_us);
 }

@@ -229,22 +229,15 @@ static void on_datagram(void *owner, const struct message_sender *from, struct s
 {
     struct membership *m = owner;
     struct message message;
-    struct slice rest = bytes;
-    unsigned messages;
+    bool good = packet_open(&bytes);
+    unsigned messages = 0;
 
     if (!m->started)
         return;
-    if (!packet_open(&rest)) {
-        m->counters.packets_bad++;
-        return;
-    }
-    bytes = rest;
-    for (messages = 0; rest.len > 0; messages++)
-        if (!packet_take(&rest, &message)) {
-            m->counters.packets_bad++;
-            return;
-        }
-    if (!belongs_here(m, from, bytes, false))
+    for (struct slice rest = bytes; good && rest.len > 0; messages++)
+        good = packet_take(&rest, &message);
+    m->counters.packets_bad += !good;
+    if (!good || !belongs_here(m, from, bytes, false))
         return;
     if (messages == 1)
         apply(m, from, &message);
@@ -493,6 +486,14 @@ const struct record *membership_find(const struct membership *m, const struct no
     if (out != NULL)
         *out = roster_at(m->roster, member)->vitals;
     return &roster_at(m->roster, member)->record;
+}
+
+const struct record *membership_living_at(const struct membership *m, const struct address *at)
+{
+    FOR_EACH_MEMBER (r, m)
+        if (r->state <= MEMBER_SUSPECT && address_equals(&r->address, at))
+            return r;
+    return NULL;
 }
 
 uint32_t membership_live(const struct membership *m)

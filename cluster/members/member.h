@@ -166,6 +166,8 @@ const struct record *membership_next(const struct membership *, uint32_t *cursor
 /* Returns NULL if the node is unknown. `out` may be NULL. */
 const struct record *membership_find(const struct membership *, const struct node_id *, struct vitals *out);
 const struct record *membership_own_record(const struct membership *);
+/* Returns the living node at this address, or NULL. */
+const struct record *membership_living_at(const struct membership *, const struct address *at);
 /* Returns the advert about a member, which the caller may change, or NULL if the node is unknown. */
 struct voter_advert *membership_advert(const struct membership *, const struct node_id *);
 /* Returns the number of members that are alive or suspect. It includes this node, unless it has left. */

@@ -231,7 +231,6 @@ static void relays_decide(struct membership *m, int64_t now)
     m->relay_us = NEVER_US;
     for (size_t i = m->relay_count; i-- > 0;) {
         struct relay *r = &m->relays[i];
-        int64_t next;
         if (r->nack_us <= now) {
             struct message nack = {.type = MESSAGE_NACK, .seq = r->asker_seq};
             m->counters.nacks++;
@@ -242,8 +241,7 @@ static void relays_decide(struct membership *m, int64_t now)
             *r = m->relays[--m->relay_count];
             continue;
         }
-        next = r->nack_us < r->until_us ? r->nack_us : r->until_us;
-        m->relay_us = sooner(m->relay_us, next);
+        m->relay_us = sooner(m->relay_us, sooner(r->nack_us, r->until_us));
     }
 }
 
@@ -472,15 +470,13 @@ void probe_unreachable(struct membership *m, const struct address *whom)
 
 void probe_strange(struct membership *m, const struct message *stranger)
 {
-    uint32_t member;
-
     if (is_current(m) && m->probe.seq == stranger->seq && node_id_equals(&m->probe.id, &stranger->target)) {
         gone(m, m->probe.member, true);
         return;
     }
     for (size_t i = 0; i < m->relay_count; i++)
         if (m->relays[i].seq == stranger->seq && node_id_equals(&m->relays[i].target, &stranger->target)) {
-            member = roster_find(m->roster, &stranger->target);
+            uint32_t member = roster_find(m->roster, &stranger->target);
             if (member != NO_MEMBER && member != SELF)
                 gone(m, member, false);
             return;

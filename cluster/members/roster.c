@@ -90,15 +90,12 @@ struct roster *roster_new(const struct record *self, uint32_t max)
 {
     struct roster *roster = calloc(1, sizeof *roster);
 
-    if (roster == NULL || max == 0)
-        goto fail;
+    if (roster == NULL)
+        return NULL;
     roster->max = max;
-    if (!grow(roster) || roster_add(roster, self) == NO_MEMBER)
-        goto fail;
+    if (roster_add(roster, self) == NO_MEMBER)
+        roster_free(&roster);
     return roster;
-fail:
-    roster_free(&roster);
-    return NULL;
 }
 
 void roster_free(struct roster **roster)
@@ -204,12 +201,11 @@ static void table_remove(struct roster *roster, uint32_t gap)
 void roster_remove(struct roster *roster, uint32_t index)
 {
     struct roster_member *m = roster_at(roster, index);
-    bool was;
+    bool was = is_live(&m->record);
 
     CHECK(index != 0);
     digest_toggle(roster, &m->record);
     table_remove(roster, table_slot(roster, &m->record.id));
-    was = is_live(&m->record);
     m->record.state = UINT8_MAX;
     live_update(roster, index, was);
     roster->gaps[roster->gap_count++] = index;

@@ -23,7 +23,6 @@ struct roster_member {
     int64_t vouched_us;          /* when this node last had a sign of life other than the answer to a probe */
     struct pings pings;
     uint64_t closed_incarnation; /* the last one whose port this node has found closed; 0: none */
-    uint32_t live_at;            /* not used */
     uint32_t session;            /* the last exchange in which the other node already knew this record */
     uint32_t suspicion;          /* index of its suspicion, if the member is suspect */
 };

@@ -163,13 +163,13 @@ const struct voter_advert *adverts_of(const struct cluster *c, const struct reco
     return advert->at_us > 0 && advert->boots == r->incarnation >> 16 ? advert : NULL;
 }
 
-bool adverts_say(const struct cluster *c, const struct record *r, uint8_t flag)
+bool adverts_say(const struct cluster *c, const struct record *r, uint8_t flags)
 {
     const struct voter_advert *advert = adverts_of(c, r);
 
     if (node_id_equals(&r->id, &c->self))
-        return own_flags(c) & flag;
-    return advert != NULL && cluster_now(c) - advert->at_us < FRESH_US && (advert->flags & flag);
+        return own_flags(c) & flags;
+    return advert != NULL && cluster_now(c) - advert->at_us < FRESH_US && (advert->flags & flags);
 }
 
 bool adverts_disk_fails(const struct cluster *c, const struct record *r)

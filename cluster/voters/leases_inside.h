@@ -160,8 +160,6 @@ struct leases_others leases_others(const struct cluster *);
 void leases_unclear(struct cluster *);
 
 /* ---- leases_voters.c: which nodes are the voters ---- */
-/* Returns the living node at this address, or NULL. */
-const struct record *leases_living_at(const struct cluster *, const struct address *at);
 /* Returns the living node that is this voter, or NULL. */
 const struct record *leases_who_has(const struct cluster *, unsigned voter);
 struct address leases_voter_at(const struct cluster *, unsigned voter);
@@ -213,8 +211,8 @@ bool adverts_heard_since(const struct cluster *, const struct record *, int64_t 
 void adverts_ask_unheard(struct cluster *, int64_t since_us);
 /* Returns what this process has said, or NULL if it has said nothing yet. */
 const struct voter_advert *adverts_of(const struct cluster *, const struct record *);
-/* Returns true if the node has lately sent this flag of enum NODE_... */
-bool adverts_say(const struct cluster *, const struct record *, uint8_t flag);
+/* Returns true if the node has lately sent one of these flags of enum NODE_... */
+bool adverts_say(const struct cluster *, const struct record *, uint8_t flags);
 /* Returns true if the node has a state file, but has lately said that it cannot write it. */
 bool adverts_disk_fails(const struct cluster *, const struct record *);
 /* Returns true if another node lives, takes granules, and does not stop. */

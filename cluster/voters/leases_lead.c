@@ -80,7 +80,8 @@ static bool must_go(struct cluster *c, const struct voters_record *present, unsi
         *gone_us = now;
     return (now - *gone_us >= GONE_US && !wait_for_late_node(c, &present->voter[voter].id)) ||
            has_left(c, present, voter) || seeds_have_substitute(c, voter) ||
-           (present->number > 0 ? leases_living_at(c, &present->voter[voter].at) != NULL : lists_differ(c));
+           (present->number > 0 ? membership_living_at(c->members, &present->voter[voter].at) != NULL
+                                : lists_differ(c));
 }
 
 void leases_on_member(struct cluster *c, enum member_event event, const struct record *r)
@@ -480,8 +481,8 @@ int64_t leading_next_us(const struct cluster *c)
 static bool has_successor(const struct cluster *c, const struct voters_record *present)
 {
     FOR_EACH_MEMBER (r, c->members)
-        if (r->state == MEMBER_ALIVE && r->probation == 0 && !adverts_say(c, r, NODE_STOPS) &&
-            !adverts_say(c, r, NODE_FORGETS) && voters_find(present, &r->id) == present->count)
+        if (r->state == MEMBER_ALIVE && r->probation == 0 && !adverts_say(c, r, NODE_STOPS | NODE_FORGETS) &&
+            voters_find(present, &r->id) == present->count)
             return true;
     return false;
 }
@@ -501,7 +502,7 @@ bool leading_just_leaves(const struct cluster *c, unsigned voter)
 static bool some_are_suspected(const struct cluster *c)
 {
     FOR_EACH_MEMBER (r, c->members)
-        if (r->state == MEMBER_SUSPECT && !adverts_say(c, r, NODE_STOPS) && !adverts_say(c, r, NODE_FORGETS))
+        if (r->state == MEMBER_SUSPECT && !adverts_say(c, r, NODE_STOPS | NODE_FORGETS))
             return true;
     return false;
 }
@@ -554,7 +555,7 @@ static bool another_can_vote(const struct cluster *c)
 {
     FOR_EACH_MEMBER (r, c->members)
         if (r->state <= MEMBER_SUSPECT && !node_id_equals(&r->id, &c->self) &&
-            !adverts_say(c, r, NODE_STOPS) && !adverts_say(c, r, NODE_FORGETS))
+            !adverts_say(c, r, NODE_STOPS | NODE_FORGETS))
             return adverts_are_complete(c);
     return false;
 }
@@ -625,7 +626,7 @@ bool cluster_voters_are_lost(struct cluster *c)
     add(&w, &c->self, &membership_own_record(c->members)->address);
     FOR_EACH_MEMBER (r, c->members)
         if (w.count < 3 && r->state == MEMBER_ALIVE && !has(&w, &r->id) && adverts_of(c, r) != NULL &&
-            !adverts_say(c, r, NODE_STOPS) && !adverts_say(c, r, NODE_FORGETS))
+            !adverts_say(c, r, NODE_STOPS | NODE_FORGETS))
             add(&w, &r->id, &r->address);
     next.count = w.count == 3 ? 3 : 1;
     memcpy(next.voter, w.voter, next.count * sizeof *next.voter);

@@ -57,7 +57,7 @@ bool seeds_need_record(const struct cluster *c)
     if (record->number > 0 || record->count == 1 || !cluster_is_bound(c))
         return false;
     for (unsigned s = 0; s < record->count; s++) {
-        const struct record *r = leases_living_at(c, &c->options.voters[s]);
+        const struct record *r = membership_living_at(c->members, &c->options.voters[s]);
 
         if (r == NULL || !wants_record(c, r))
             return false;
@@ -87,7 +87,7 @@ bool seeds_note_voters(struct cluster *c)
 
     for (unsigned s = 0; c->leases->record.number > 0 && s < c->options.voter_count; s++) {
         struct node_id *known = &c->leases->memory.seeds.voter[s], id = *known;
-        const struct record *there = leases_living_at(c, &c->options.voters[s]),
+        const struct record *there = membership_living_at(c->members, &c->options.voters[s]),
                             *voter = find_living(c, known);
         bool has_moved = voter != NULL && voter != there && c->options.voters[s].port != 0;
 
@@ -119,7 +119,7 @@ static uint32_t displaced_voters(const struct cluster *c, bool needs_substitute)
 
     for (unsigned s = 0; s < c->options.voter_count; s++) {
         const struct node_id *known = &l->memory.seeds.voter[s];
-        const struct record *there = leases_living_at(c, &c->options.voters[s]);
+        const struct record *there = membership_living_at(c->members, &c->options.voters[s]);
 
         if (there != NULL && is_voter(c, known) && find_living(c, known) == NULL &&
             (!needs_substitute || adverts_say(c, there, NODE_MAY_SUBSTITUTE)))
@@ -163,7 +163,7 @@ void seeds_recover(struct cluster *c)
         return;
     for (unsigned s = 0; s < c->options.voter_count; s++) {
         const struct node_id *known = &c->leases->memory.seeds.voter[s];
-        const struct record *there = leases_living_at(c, &c->options.voters[s]);
+        const struct record *there = membership_living_at(c->members, &c->options.voters[s]);
 
         if (there != NULL)
             add_voter(&next, &there->id, &there->address);

@@ -14,20 +14,12 @@ static bool is_named_by_address(const struct cluster *c)
     return c->leases->record.number == 0;
 }
 
-const struct record *leases_living_at(const struct cluster *c, const struct address *at)
-{
-    FOR_EACH_MEMBER (r, c->members)
-        if (r->state <= MEMBER_SUSPECT && address_equals(&r->address, at))
-            return r;
-    return NULL;
-}
-
 const struct record *leases_who_has(const struct cluster *c, unsigned voter)
 {
     const struct record *r;
 
     if (is_named_by_address(c))
-        return leases_living_at(c, &c->options.voters[voter]);
+        return membership_living_at(c->members, &c->options.voters[voter]);
     r = membership_find(c->members, &c->leases->record.voter[voter].id, NULL);
     return r != NULL && r->state <= MEMBER_SUSPECT ? r : NULL;
 }
