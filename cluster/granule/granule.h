@@ -27,7 +27,7 @@ struct claim {
     struct manifest_entry manifest_entry;
     bool has_replica; /* false: the donor that had transferred the granule to it still has all items */
     bool is_transfer; /* no node has died; see failover_receive() */
-    bool may_resume;  /* it was withdrawn undecided, and is repeated if another part of the replica wins */
+    bool may_resume;  /* withdrawn before a decision; repeat it if this node wins a part of the replica */
 };
 
 /* A standby gives a failed claim up within this time, and then repeats its withdrawal for as long. */

@@ -238,7 +238,7 @@ static bool follows_fence(const struct grant_request *q)
     return q->data_epoch.number > q->copied.number + NUMBERS_PER_FENCE;
 }
 
-/* Valid replicas differ only after a fence. Other claims may run together, such as those with offers. */
+/* Valid replicas differ only after a fence. So claims that count no fence do not delay each other. */
 static bool has_rival(struct voter_state *s, const struct grant_entry *e, uint64_t asker,
                       const struct grant_request *q, int64_t now)
 {
@@ -356,11 +356,12 @@ struct grant_reply voter_ask(struct voter_state *s, uint64_t asker, const struct
         e->claim_us = q->serving || e->claim_us == 0 ? 0 : now + CLAIM_LEASES * s->lease_us;
     } else if (order <= 0 || !is_free(s, e, asker, q, now) || has_rival(s, e, asker, q, now) ||
                (q->copied.number > 0 && e->vouches && !has_copies(e, q))) {
+        bool is_overtaken = e->holder == asker && data_epoch_covers(&e->data_epoch, &q->data_epoch);
         bool must_wait = has_rival(s, e, asker, q, now) || awaits_claim(s, e, asker, q, now);
 
         if (has_copies(e, q))
             e->reserved_us = now + s->lease_us / RESERVED_PART;
-        return (struct grant_reply){.data_epoch = e->data_epoch, .is_withheld = must_wait};
+        return (struct grant_reply){.data_epoch = e->data_epoch, .is_withheld = is_overtaken || must_wait};
     } else {
         same = unchanged || data_epoch_continues(&e->data_epoch, &q->data_epoch) || has_copies(e, q);
         if (has_copies(e, q) && e->holder != asker && (now >= e->until_us || follows_fence(q)))

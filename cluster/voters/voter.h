@@ -35,7 +35,7 @@
  * have changes that the standby lacks, and half of an atomic request must not survive. The first grant to a
  * standby thus decides about its whole replica: the holder gets nothing until the standby has withdrawn, or
  * has been in contact with the voter for a lease, in which it can ask for the rest. If the standby stays
- * silent, this ends after TAKEOVER_LEASES. After a fence, the same holds between the old and new standby.
+ * silent, this ends after TAKEOVER_LEASES. After a fence, a voter also sides with only one of two standbys.
  * (9) In a split vote, neither node gets a majority. A standby that gives up without having served
  * *withdraws* its claim, and the voter restores its former entry, as if the standby's requests had been lost.
  * While the claim may be open, the voter does not answer the former holder, because a refusal would make that
@@ -60,7 +60,7 @@ enum {
     VOTER_DRIFT = 11      /* chronyd corrects a clock by making it up to one part in 12 slower or faster */
 };
 
-/* A claim skips so many numbers for each fence that its manifest counts. So if two standbys split the voters,
+/* A claim skips this many numbers for each fence in its manifest. So if two standbys split the voters,
  * the outdated one sees a higher number than its own, and withdraws (leases_wait.c). */
 enum { NUMBERS_PER_FENCE = 64 };
 
@@ -115,7 +115,7 @@ struct grant_reply {
     bool revouches;               /* the asker has also served it under the present, joint record of voters */
     struct data_epoch data_epoch; /* the granted epoch; after a refusal, the one that prevents the grant */
     uint64_t mark;                /* the mark of the granted entry */
-    bool is_withheld; /* by rule (8) or (9). Send no answer, because a refusal makes a node drop its items */
+    bool is_withheld; /* rule (8) or (9), or an old request. A refusal would make the node drop its items */
 };
 
 /* What an entry was before a standby got the granule. */

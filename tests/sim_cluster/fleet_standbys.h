@@ -16,7 +16,8 @@ unsigned fleet_standby_of(const struct fleet *, unsigned node);
 bool fleet_is_protected(const struct fleet *, unsigned node);
 /* Gives another node the same replica as the standby, as happens while a standby is being replaced. */
 void fleet_add_second_standby(struct fleet *, unsigned node, unsigned second);
-/* The same with the manifest of a deferred fence, of which no voter knows yet. The node must crash now. */
+/* Gives another node a replica with the manifest of a deferred fence, of which no voter knows yet. The node
+ * must crash now. */
 void fleet_add_standby_after_fence(struct fleet *, unsigned node, unsigned next);
 /* The standby deletes its replica, as if it had no room. The node looks for another standby in its next
  * step. */

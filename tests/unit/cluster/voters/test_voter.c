@@ -504,6 +504,13 @@ static void the_refusal_of_an_overtaken_request_does_not_end_the_lease(void **st
     assert_false(refusal.granted);
     serving_lease_answered(&alice, &t, 0, now, &refusal, now);
     assert_true(lease_runs(&t));
+
+    /* After a transfer to itself, the node could not tell which request was refused. */
+    serving_lease_end(&t);
+    overtaken = serving_lease_question(&alice, &t, 0, 0, now);
+    (void)serving_lease_release(&t);
+    hears(&alice, &t, 0);
+    assert_true(voter_ask(&voters[0], ALICE, &overtaken, now).is_withheld);
 }
 
 static void a_transfer_is_taken_once(void **state)
