@@ -1,7 +1,7 @@
 """A transaction reads keys of three nodes that change all the time. It finishes, sees one moment, and moves no key."""
 from machine import now, sleep
 
-SETUP = {"workers": 2, "options": {"keep": "kept:*"}}
+SETUP = {"workers": 2, "preempt_max": 0.005, "options": {"keep": "kept:*"}}
 
 
 def read(client, keys):
