@@ -86,7 +86,7 @@ readers() { cli INFO mrc | sed -n 's/^mrc_sample_readers:\(.\).*/\1/p'; }
 # bats test_tags=extended
 @test "a reader that falls behind or goes away leaves nothing behind" {
     start_node
-    { echo CORRAL SAMPLE START 0 && echo "EVAL 'for i = 1, 70000 do redis.call(\"GET\", i) end' 0" && echo CORRAL SAMPLE READ; } |
+    { echo CORRAL SAMPLE START 0 && echo "MGET $(seq -s ' ' 70000)" && echo CORRAL SAMPLE READ; } |
         redis-cli -p "$PORT" | grep OVERFLOW
     eventually is 0 readers
 }

@@ -299,7 +299,7 @@ hurry()
 }
 
 @test "the node refuses to start with wrong cluster options, and says what to do" {
-    refused --port 0 --memcache-port "$(free_port)" --cluster-enabled yes --bind 0.0.0.0
+    refused --port 0 --memcache-port "$(free_port)" --cluster-enabled yes --bind 0.0.0.0 --cluster-announce-ip 192.0.2.1
     [[ "$output" == *"cluster-secret-file is needed"*"corral keygen"* ]]
     refused --cluster-enabled yes --cluster-seeds "10.0.0.1:x"
     [[ "$output" == *"cluster-seeds: 10.0.0.1:x is neither host nor host:port"* ]]

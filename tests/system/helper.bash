@@ -14,13 +14,13 @@ CORRAL_BIN=${CORRAL_BIN:-$BATS_TEST_DIRNAME/../../bin}
 CORRAL_ROOT=${CORRAL_ROOT:-$(cd "$BATS_TEST_DIRNAME/../.." && pwd)}
 PATH=$PATH:/usr/sbin:/sbin # for nft and others, which Debian leaves out of an ordinary user's PATH
 export LC_ALL=C.UTF-8 LANGUAGE= # in other locales, awk may use a decimal comma, and tools translate their messages
-PATIENCE_MS=${PATIENCE_MS:-60000}
 # A sanitizer makes a node several times slower, so times in tests are longer, too.
 case ${VARIANT:-} in
 tsan) SLOW=8 ;;
 asan | coverage) SLOW=3 ;;
 *) SLOW=1 ;;
 esac
+PATIENCE_MS=${PATIENCE_MS:-$((60000 * SLOW))}
 STARTED=() # process ids of nodes and of clients in the background
 
 # Before each command, bats notes where the test is. This takes longer than most of the commands. It is enough to find

@@ -41,9 +41,12 @@ teardown() { stop_all; }
         grep -q "Time" "$BATS_TEST_TMPDIR/slap"
     done
     if command -v memcaslap >/dev/null; then
-        timeout 300 memcaslap -s "127.0.0.1:$MC_PORT" -T 2 -c 4 -x 2000 -v 0.5 3>&- >"$BATS_TEST_TMPDIR/aslap" 2>&1
+        local config=$BATS_TEST_TMPDIR/aslap.cnf # without it, memcaslap writes one into the home folder
+
+        printf '%s\n' key '64 64 1' value '1024 1024 1' cmd '0 0.1' '1 0.9' >"$config"
+        timeout 300 memcaslap -F "$config" -s "127.0.0.1:$MC_PORT" -T 2 -c 4 -x 2000 -v 0.5 3>&- >"$BATS_TEST_TMPDIR/aslap" 2>&1
         grep -q "get_misses: 0" "$BATS_TEST_TMPDIR/aslap"
-        timeout 300 memcaslap -s "127.0.0.1:$MC_PORT" -T 2 -c 4 -x 2000 -B 3>&- >"$BATS_TEST_TMPDIR/aslap" 2>&1
+        timeout 300 memcaslap -F "$config" -s "127.0.0.1:$MC_PORT" -T 2 -c 4 -x 2000 -B 3>&- >"$BATS_TEST_TMPDIR/aslap" 2>&1
         grep -q "get_misses: 0" "$BATS_TEST_TMPDIR/aslap"
     fi
 }
