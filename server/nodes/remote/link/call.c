@@ -528,18 +528,19 @@ static bool has_failed(struct link *l, struct call *c, instant now)
     return false;
 }
 
-/* Ends a call that has timed out. */
+/* Ends a call that has timed out. An unsent frame stays in the buffer, so the other node may execute it until
+ * its deadline, and then also executes the later requests of its pipeline. */
 static void expire(struct link *l, struct call *c, instant now)
 {
     struct counters *counters = l->links->worker->exec.counters;
-    bool sent = c->at < sent_so_far(l);
+    bool sent = c->at < sent_so_far(l), may_run = sent || is_before(now, c->silence_deadline);
     bool busy = c->busy_until.ms != 0 && !is_before(now, c->busy_until) && link_works(l);
 
     counter_add(counters, call_late, 1);
     counter_add(counters, call_too_busy, busy);
     if (sent)
         say_forget(l, c->id);
-    abandon(c, busy ? CALL_BUSY : sent ? CALL_LOST : CALL_UNSENT);
+    abandon(c, busy ? CALL_BUSY : may_run ? CALL_LOST : CALL_UNSENT);
 }
 
 /* While a request waits at the other node, nothing is sent, so the system would not notice a cut. This sends

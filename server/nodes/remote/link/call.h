@@ -42,7 +42,7 @@ static inline enum peer_dialect call_dialect(const struct session *s)
 enum call_end {
     CALL_ANSWERED, /* `bytes` is the reply */
     CALL_NOT_MINE, /* the other node does not serve the key (any more): look at the routes again */
-    CALL_UNSENT,   /* there was no link, and no byte of the call was sent */
+    CALL_UNSENT,   /* no byte of the call was sent, and it will never be executed */
     /* the call was sent, but then the link broke or the time ran out: the request may have been executed */
     CALL_LOST,
     CALL_REFUSED,  /* not executed: it came too late, or one of the nodes has too many unfinished calls */
