@@ -43,7 +43,7 @@ enum call_end {
     CALL_ANSWERED, /* `bytes` is the reply */
     CALL_NOT_MINE, /* the other node does not serve the key (any more): look at the routes again */
     CALL_UNSENT,   /* no byte of the call was sent, and it will never be executed */
-    /* the call was sent, but then the link broke or the time ran out: the request may have been executed */
+    /* the link broke or the time ran out, but the request may have been executed, or may still be */
     CALL_LOST,
     CALL_REFUSED,  /* not executed: it came too late, or one of the nodes has too many unfinished calls */
     CALL_TOO_LONG, /* executed, but the reply is longer than client-output-buffer-limit */
