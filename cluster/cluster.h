@@ -116,8 +116,8 @@ struct cluster_hooks {
     /* This node serves a granule without some or all of its earlier items. `had_holder` is false after a
      * start of the whole cluster. Returns true if kept keys may be among them. May be NULL. */
     bool (*lost)(void *owner, unsigned granule, bool had_holder);
-    /* The voters have changed. May be NULL. */
-    void (*voters)(void *owner, const struct voters_record *);
+    /* The voters have changed. `is_foreign`: to those of another cluster (voters_replace()). May be NULL. */
+    void (*voters)(void *owner, const struct voters_record *, bool is_foreign);
     /* Writes to the disk what this node must know after a restart as a voter. When it is written, call
      * cluster_remembered() with the same number. NULL: there is no state file. Then this node votes only as
      * long as the voters are those of cluster-seeds. */

@@ -182,7 +182,7 @@ static void start_over(struct cluster *c)
 void leases_adopt(struct cluster *c, const struct voters_record *next)
 {
     struct leases *l = c->leases;
-    bool lost = voters_were_lost(next, &l->record);
+    bool lost = voters_were_lost(next, &l->record), is_foreign = next->number == l->record.number;
 
     if (!voters_replace(next, &l->record))
         return;
@@ -202,7 +202,7 @@ void leases_adopt(struct cluster *c, const struct voters_record *next)
     if (leases_are_used(c)) /* answers count only if the questions are sent after this moment */
         l->round_us = cluster_now(c) + 1;
     if (c->hooks.voters != NULL)
-        c->hooks.voters(c->hooks.owner, next);
+        c->hooks.voters(c->hooks.owner, next, is_foreign);
     if (leases_are_used(c) && c->started) /* the change may have ended leases */
         leases_look(c);
 }

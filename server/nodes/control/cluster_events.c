@@ -51,7 +51,7 @@ static void on_remember(void *owner, const struct voters_memory *memory, uint64_
         state_writer_give(c->writer, &c->state);
 }
 
-static void on_voters(void *owner, const struct voters_record *record)
+static void on_voters(void *owner, const struct voters_record *record, bool is_foreign)
 {
     char text[VOTERS_MAX * (NODE_ID_TEXT + 2)] = "", endpoints[VOTERS_MAX * ADDRESS_TEXT_MAX] = "";
     size_t len = 0;
@@ -75,6 +75,10 @@ static void on_voters(void *owner, const struct voters_record *record)
             LOG_LEVEL_WARNING, "cluster_begins_empty",
             "reason=\"a majority of the voters is lost, or has returned without its cluster-config-file\": "
             "no voter can confirm the keys, so all nodes drop them");
+    else if (is_foreign)
+        log_event(LOG_LEVEL_WARNING, "cluster_begins_empty",
+                  "reason=\"other nodes have formed their own cluster, perhaps after losing their files\": "
+                  "this node joins them, and their voters cannot confirm its keys");
 }
 
 struct cluster_hooks events_hooks(struct control *c)

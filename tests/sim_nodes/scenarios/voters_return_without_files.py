@@ -22,4 +22,4 @@ def play(s):
             s.until_voting()
         assert s.ask(4, "SET", "kept:key", "value", "NX") == "OK"
     # Three new voters may have formed a cluster before node 4 finds them. If it joins that one, it alone drops keys.
-    assert s.logged("event=cluster_begins_empty", 4) or (3 in wiped and s.logged("event=kept_slots_lost", 4))
+    assert s.logged("event=cluster_begins_empty", 4)
