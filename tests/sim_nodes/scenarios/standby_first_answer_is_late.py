@@ -3,7 +3,7 @@ from machine import now
 from scenarios.common import standbys
 
 SETUP = standbys.FIVE_VOTERS
-DELAY = 0.25
+DELAY = 0.2  # three answers, each up to half as late again, must arrive within 1 s. Otherwise another standby is chosen
 
 
 def play(s):
