@@ -463,9 +463,7 @@ static bool needs_all_nodes(struct exec *x, const struct command *c)
                (!joint_has_links(x->worker) || joint_keys_coming(x->server->joint_keys) > 0);
     /* A script may need undeclared keys of any node after it has written something, and cannot begin again
      * then. Most scripts do not, so a slow connection delays them only for a moment. */
-    return command_is_script(c) &&
-           (joint_is_connecting(x->worker, JOINT_CONNECT_MS) ||
-            (x->worker->links->ending > 0 && x->worker->links->joint->scripts_ask_all));
+    return command_is_script(c) && joint_is_connecting(x->worker, JOINT_CONNECT_MS);
 }
 
 bool joint_may_run(struct exec *x, const struct command *c, const struct request *rq)

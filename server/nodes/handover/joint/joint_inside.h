@@ -20,7 +20,6 @@
 
 /* The state of this module in each worker. */
 struct joint_state {
-    bool scripts_ask_all; /* some script has asked all nodes when it could not start again */
     /* The current request, and joint_keys_version() when its keys were found here. */
     struct {
         const struct command *command;

@@ -283,7 +283,6 @@ enum joint_bring joint_connect(struct exec *x, bool restarts)
     /* A script that cannot start again asks from here. Its next runs go to the joint node. */
     if (node != ROUTE_HERE && restarts)
         return go_to_joint_node(x, false);
-    x->worker->links->joint->scripts_ask_all |= !restarts;
     /* While a key is on its way to this node, neither this node nor the previous one has it. So the script
      * waits until all keys have arrived. But other requests may bring more keys all the time, so it does not
      * wait for ever. */
@@ -424,7 +423,11 @@ static bool waits_for_blocker(struct exec *x, enum blocker blocker)
 
 bool joint_script_waits(struct exec *x, const struct command *c, const struct request *rq)
 {
-    return is_late_script(x, c, rq) && waits_for_blocker(x, script_blocker(x));
+    if (is_late_script(x, c, rq))
+        return waits_for_blocker(x, script_blocker(x));
+    /* Any script may turn out to be late. Links end rarely and quickly, so all scripts wait for that. */
+    return x->worker->links->ending > 0 && command_is_script(c) && !x->session->redirects &&
+           waits_for_blocker(x, BLOCKER_LINK);
 }
 
 static bool has_origins(const struct exec *x)
