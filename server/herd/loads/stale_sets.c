@@ -199,14 +199,15 @@ static bool judge_mixed(struct row *r, const struct fetching_by *by, unsigned ma
 
 /* Returns true if this connection may bring the value for another one's miss. Before that has ever happened,
  * a pool shows only by lending one connection to several threads in turn. The first herds of a kind get no
- * benefit of the doubt. */
+ * benefit of the doubt. A lone connection gets it, unless its value comes too soon after its last miss. */
 static bool may_be_pooled(const struct stale_guard *g, const struct fetching_by *by, unsigned marks)
 {
     if (by->pooled || g->unmatched)
         return true;
     if (marks != 0)
         return !(marks & POOLS_MULTIPLEXED) || by->reconnects;
-    return g->several && (g->refusals < REFUSALS_MIN || g->refusals < g->old) &&
+    return (g->several || (by->own_age.ms < by->took.ms / 2 && is_deleted_by_another(g, by))) &&
+           (g->refusals < REFUSALS_MIN || (g->several && g->refusals < g->old)) &&
            (g->reuses == REUSES_SURE || (by->young && (g->reuses > 0 || g->old >= HERD_MIN)));
 }
 
