@@ -29,6 +29,7 @@ struct queued {
 struct expected_mark {
     uint64_t cas;     /* changes whenever the key changes. 0: unknown */
     uint8_t hash[16]; /* of the value, in case `cas` is unknown. Zeros: there was none */
+    uint32_t moves;   /* only at the client's node: how often the key had changed its holder */
 };
 struct expected {
     struct expected *next;

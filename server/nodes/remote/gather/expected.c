@@ -6,6 +6,7 @@
 #include "protocol/peer.h"
 #include "server/core/state.h"
 #include "server/command/handlers.h"
+#include "server/nodes/control/routes.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/gather/gather.h"
 
@@ -45,6 +46,32 @@ static struct expected_mark hash_here(struct exec *x, struct slice name)
     return mark;
 }
 
+/* ---- missing keys without a number ---- */
+
+/* Granule 0 belongs to the joint node, which may have borrowed the key. */
+static uint32_t holder_changes(const struct exec *x, struct slice name)
+{
+    const struct routes *r = x->worker->routes.routes;
+
+    return r->moved[routes_granule(r, slot_of_key(name))] + r->moved[0];
+}
+
+static bool expect(struct exec *x, struct slice name, struct expected_mark mark)
+{
+    mark.moves = holder_changes(x, name);
+    return transaction_expect(x, name, mark);
+}
+
+/* Such a key looks unchanged if it was stored, and then lost with its holder. */
+static bool may_hide_lost_write(const struct exec *x, const struct expected *e)
+{
+    static const struct expected_mark missing;
+
+    return x->asked == NULL && e->mark.cas == 0 &&
+           memcmp(e->mark.hash, missing.hash, sizeof missing.hash) == 0 &&
+           e->mark.moves != holder_changes(x, (struct slice){e->name, e->len});
+}
+
 /* ---- numbers ---- */
 
 /* The number must not be older than the hash. */
@@ -81,7 +108,7 @@ bool expected_holds(struct exec *x, const struct transaction *t)
 
         if (e->mark.cas != 0 && has_cas(x, name, e->mark.cas))
             continue;
-        if (e->mark.cas != 0)
+        if (e->mark.cas != 0 || may_hide_lost_write(x, e))
             return false;
         mark = hash_here(x, name);
         if (memcmp(mark.hash, e->mark.hash, sizeof mark.hash) != 0)
@@ -184,7 +211,7 @@ static bool note(struct exec *x, const struct gather *g, uint32_t k, struct slic
         reply_raw(x, p->reply.data, p->reply.len);
         return false;
     }
-    if (p != NULL ? transaction_expect(x, name, mark_of(p->reply)) : transaction_watch(x, &key))
+    if (p != NULL ? expect(x, name, mark_of(p->reply)) : transaction_watch(x, &key))
         return true;
     refuse_more(x);
     return false;
@@ -220,6 +247,10 @@ static bool expect_cas(struct exec *x, struct slice name, uint64_t cas)
 void expected_follow(struct exec *x, struct transaction *t)
 {
     watch_take_left(x, &t->watched, expect_cas);
+    for (struct expected *e = t->expected; e != NULL; e = e->next) {
+        if (may_hide_lost_write(x, e)) /* no value has this hash, so EXEC fails wherever it runs */
+            memset(e->mark.hash, 0xff, sizeof e->mark.hash);
+    }
 }
 
 struct leaving {
@@ -231,7 +262,7 @@ static void leave(void *arg, struct slice name)
 {
     struct leaving *l = arg;
 
-    l->ok = l->ok && transaction_expect(l->x, name, mark_here(l->x, name));
+    l->ok = l->ok && expect(l->x, name, mark_here(l->x, name));
 }
 
 bool expected_leave(struct exec *x, struct transaction *t)

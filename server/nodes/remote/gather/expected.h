@@ -9,8 +9,9 @@
  * lost, for example because WATCH was too long ago, EXEC fails although the key has not changed. A new expiry
  * by a memcached client does not count as a change, because memcached does not change the number.
  *
- * Nodes also exchange hashes of the values, and use them if there is no number. Then EXEC does not notice a
- * value that has changed and changed back. */
+ * Nodes also exchange hashes of the values, and use them if a full node has no room for a number. Then EXEC
+ * does not notice a value that has changed and changed back. A crash can undo a change, too. So a missing key
+ * without a number counts as changed if the client's node has seen its holder change. */
 #ifndef CORRAL_EXPECTED_H
 #define CORRAL_EXPECTED_H
 

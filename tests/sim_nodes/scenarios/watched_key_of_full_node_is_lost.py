@@ -1,0 +1,43 @@
+"""A full node has no room to number a missing key. EXEC still notices a write that is lost in this node's crash."""
+import itertools
+
+from workload import Refused
+
+SETUP = {"options": {"maxmemory": "4mb", "maxmemory-policy": "noeviction", "consistency": "available"}}
+
+
+def fill(client, tag):
+    """Returns the stored keys."""
+    names, stored = ("{%s}%d" % (tag, n) for n in itertools.count()), []
+    for size in 4000, 200, 1:
+        refusals = 0
+        while refusals < 100:
+            try:
+                client("SET", key := next(names), "x" * size)
+                stored.append(key)
+            except Refused:
+                refusals += 1
+    return stored
+
+
+def execute(client, *request):
+    return client.pipeline([["MULTI"], request, ["EXEC"]])[-1]
+
+
+def play(s):
+    joint = s.joint_node()
+    for home in sorted({1, 2, 3} - {joint}):  # in the end, the client's node has all slots
+        clients, tag = [s.client(k) for k in s.nodes.running() if k != home], s.key_of(home)
+        ballast, key = fill(s.client(home), tag), "{%s}watched" % tag
+        for client in clients:
+            client("WATCH", key)
+            assert execute(client, "DEL", key) == [0]  # a lack of memory is no conflict
+            client("WATCH", key)
+        s.ask(home, "DEL", *ballast)
+        s.store(home, [key], "first")
+        s.nodes.kill(home)
+        s.until_agreed()
+        assert [execute(client, "DEL", key) for client in clients] == [None] * len(clients)
+        for client in clients:
+            client("WATCH", key)
+            assert execute(client, "DEL", key) == [0]
