@@ -19,7 +19,8 @@ misses() { cell report "$1" 5; }
 breaks()
 {
     sed "$2" "$1" >broken.c
-    run sim keys --sizes 1000 --policies broken.c
+    # The program exits at once, perhaps from a signal handler, so it cannot join its other threads.
+    TSAN_OPTIONS=${TSAN_OPTIONS:-}:report_thread_leaks=0 run sim keys --sizes 1000 --policies broken.c
     echo "$output"
     [[ $status == [12] && $output == *"broken.c: $3"* ]]
 }
