@@ -33,7 +33,8 @@ def play(s):
             client("WATCH", key)
             assert execute(client, "DEL", key) == [0]  # a lack of memory is no conflict
             client("WATCH", key)
-        s.ask(home, "DEL", *ballast)
+        for at in range(0, len(ballast), 100):  # a single request could exceed maxmemory-clients
+            s.ask(home, "DEL", *ballast[at:at + 100])
         s.store(home, [key], "first")
         s.nodes.kill(home)
         s.until_agreed()
