@@ -199,7 +199,7 @@ static bool judge_mixed(struct row *r, const struct fetching_by *by, unsigned ma
 
 /* Returns true if this connection may bring the value for another one's miss. Before that has ever happened,
  * a pool shows only by lending one connection to several threads in turn. The first herds of a kind get no
- * benefit of the doubt. A lone connection is doubted only if its value follows its miss too soon. */
+ * benefit of the doubt. A lone connection is suspect only if its value follows its miss too soon. */
 static bool may_be_pooled(const struct stale_guard *g, const struct fetching_by *by, unsigned marks)
 {
     if (by->pooled || g->unmatched)
