@@ -189,13 +189,14 @@ static bool start_threads(struct aof *a)
 }
 
 /* The last process may have been killed before it has synced the name of the file. */
-static void resume(struct aof *a, const struct frame_reader *read)
+static void resume(struct aof *a, const struct frame_reader *read, int sync_error)
 {
     struct aof_file *f = &a->file;
 
     a->has_kept_keys = true;
-    if (!frame_writer_resume(&f->writer, read) || !file_sync_folder(AOF_PATH) || !aof_file_note(a, f)) {
-        aof_break(a, "write", strerror(errno));
+    if (!frame_writer_resume(&f->writer, read) || sync_error != 0 || !file_sync_folder(AOF_PATH) ||
+        !aof_file_note(a, f)) {
+        aof_break(a, "write", strerror(sync_error != 0 ? sync_error : errno));
         return;
     }
     a->fd = f->writer.fd;
@@ -210,7 +211,7 @@ static uint64_t kept_bytes(const struct aof *a)
     return store_kept_bytes(a->server->store, &hidden);
 }
 
-bool aof_start(struct aof *a, enum aof_start start, const struct frame_reader *read)
+bool aof_start(struct aof *a, enum aof_start start, const struct frame_reader *read, int sync_error)
 {
     if ((a->file.reader = aof_subscribe(a, false)) == NULL)
         return false;
@@ -221,7 +222,7 @@ bool aof_start(struct aof *a, enum aof_start start, const struct frame_reader *r
     a->kept_bytes = kept_bytes(a);
     a->holds_all_writes = start == AOF_RENEW_FIRST;
     if (start == AOF_APPEND)
-        resume(a, read);
+        resume(a, read, sync_error);
     aof_update_mode(a);
     return start_threads(a);
 }

@@ -55,8 +55,9 @@ enum aof_start {
     AOF_RENEW_FIRST,
 };
 /* Starts the threads, before any worker runs. `read` has read all frames of the file, if there is one. With
- * AOF_APPEND, this function takes over its descriptor. Returns false if threads or memory are short. */
-bool aof_start(struct aof *aof, enum aof_start start, const struct frame_reader *read);
+ * AOF_APPEND, this function takes over its descriptor, and the file counts as broken unless `sync_error` is
+ * 0. Returns false if threads or memory are short. */
+bool aof_start(struct aof *aof, enum aof_start start, const struct frame_reader *read, int sync_error);
 /* The node takes no more clients, so its successor may wait for the file. */
 void aof_announce_stop(struct aof *aof);
 /* Writes the last changes and releases the file, after all workers have ended. Returns false if this fails.

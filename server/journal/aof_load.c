@@ -89,8 +89,10 @@ struct loading {
     struct frame_reader file;
     struct replay_report report;
     struct aof_writer_info note; /* the last one */
+    uint64_t lazy_end; /* changes up to this byte may have been acknowledged before they were synced */
     bool is_closed;
-    int fd; /* of the file, or -1 */
+    int fd;         /* of the file, or -1 */
+    int sync_error; /* an errno, or 0 */
     bool has_started, has_refused;
     bool has_borrowed; /* the store may exceed maxmemory, or has done so, for an earlier peak of the keys */
     bool lacks_memory; /* the last attempt has ended for this reason */
@@ -173,6 +175,8 @@ static bool read_frames(struct loading *l, struct replay *replay, struct file_cl
         l->is_closed = frame.kind == FILE_FRAME_CLOSED;
         if (frame.kind == FILE_FRAME_OPENED)
             (void)aof_writer_info_take(frame.bytes, &l->note);
+        if (frame.kind == FILE_FRAME_RECORDS && l->note.is_lazy)
+            l->lazy_end = l->file.at;
         file_clocks_apply(clocks, l->file.at, replay);
         if (frame.kind == FILE_FRAME_RECORDS && (applied = replay_frame(replay, frame.bytes)) != REPLAY_OK)
             return refuse_records(l, applied);
@@ -250,12 +254,9 @@ static bool fits(const struct server *server, uint64_t kept_bytes, uint64_t memo
            refuse(server, replay_status_text(REPLAY_NO_SPACE), advice);
 }
 
-/* The file has the history of the keys, and maxmemory may have been higher then. Only the end must fit. A
- * record cannot be repeated, so all begins again. */
-static bool replay_with_more_memory(struct loading *l, int fd)
+/* Returns false if the node must not start. */
+static bool undo_replay(struct server *server)
 {
-    struct server *server = l->server;
-    uint64_t memory = server_memory_limit(&server->options), hidden;
     bool ok;
 
     store_flush(server->store);
@@ -265,8 +266,19 @@ static bool replay_with_more_memory(struct loading *l, int fd)
         server->databases[i] = (uint8_t)i;
     ok = databases_keep(server) == NULL && follow_apply(server) == NULL;
     pthread_mutex_unlock(&server->options_lock);
-    if (!ok)
-        return refuse(server, "out of memory", "free some");
+    return ok || refuse(server, "out of memory", "free some");
+}
+
+/* The file has the history of the keys, and maxmemory may have been higher then. Only the end must fit. A
+ * record cannot be repeated, so all begins again. */
+static bool replay_with_more_memory(struct loading *l, int fd)
+{
+    struct server *server = l->server;
+    uint64_t memory = server_memory_limit(&server->options), hidden;
+    bool ok;
+
+    if (!undo_replay(server))
+        return false;
     l->has_borrowed = true;
     (void)store_set_memory_max(server->store, memory_for_peak());
     ok = replay_file(l, fd);
@@ -284,6 +296,43 @@ static bool read_file(struct loading *l, int fd)
     if (ok && l->until_ms == 0)
         log_result(l, began_ms);
     return ok;
+}
+
+/* Returns where the frames end on the disk, or 0 if they cannot be read. After a failed sync, the page cache
+ * may have more. The synced part stays in the cache, because the disk may be unreadable. */
+static uint64_t end_on_disk(int fd, uint64_t synced)
+{
+    enum { PAGE_MAX = 2 << 20 }; /* the kernel drops only whole pages */
+    enum frame_file_status status;
+    struct frame_reader file;
+    struct file_frame frame;
+
+    (void)posix_fadvise(fd, (off_t)(synced - synced % PAGE_MAX), 0, POSIX_FADV_DONTNEED);
+    status = frame_reader_open(&file, fd);
+    while (status == FRAME_FILE_OK && (status = frame_reader_next(&file, &frame)) == FRAME_FILE_OK)
+        supervisor_ask_for_time();
+    frame_reader_free(&file);
+    return status == FRAME_FILE_END || status == FRAME_FILE_TORN ? file.at : 0;
+}
+
+/* After a crash, the last frames may be only in the page cache. If the disk does not take them, a later start
+ * may lack them, so the file is read again without them. Frames that may have been acknowledged are never
+ * dropped. Returns false if the node must not start. */
+static bool sync_or_drop_tail(struct loading *l)
+{
+    uint64_t end;
+
+    if (l->fd < 0 || l->is_closed || l->lazy_end > l->file.synced || fdatasync(l->fd) == 0)
+        return true;
+    l->sync_error = errno;
+    end = end_on_disk(l->fd, l->file.synced);
+    if (end < l->file.synced || end == l->file.at)
+        return true;
+    log_event(LOG_LEVEL_NOTICE, "journal_tail_cut",
+              "path=" AOF_PATH " at=%llu bytes=%llu: the disk has not taken the last write",
+              (unsigned long long)end, (unsigned long long)(l->file.at - end));
+    *l = (struct loading){.server = l->server, .fd = l->fd, .sync_error = l->sync_error};
+    return undo_replay(l->server) && read_file(l, l->fd);
 }
 
 static enum saved_journal ask_save_file(struct server *server)
@@ -352,7 +401,7 @@ static bool start(void *arg, bool has_brought_kept)
     l->has_started = true;
     if (how != AOF_APPEND && l->fd >= 0)
         close(l->fd);
-    if (!aof_start(server->aof, how, &l->file))
+    if (!aof_start(server->aof, how, &l->file, l->sync_error))
         l->has_refused = !refuse(server, "cannot start a thread", "raise ulimit -u");
     else if (has_brought_kept && !await_new_file(server) && !server->options.accept_redis_conf)
         l->has_refused =
@@ -419,7 +468,7 @@ bool aof_load(struct server *server)
         aof_put_aside("the save-file has newer keys");
     if (!open_and_read(&l))
         return false;
-    if (!preserve_unkept(&l)) {
+    if (!sync_or_drop_tail(&l) || !preserve_unkept(&l)) {
         close(l.fd);
         return false;
     }

@@ -37,6 +37,7 @@ class Cluster:
         self.exits = []        # the node and the exit code of each process that has ended, and whether it was told to
         self.lives = []        # each process that was started
         self.has_replaced = False
+        self.last_power_cut = 0
         self.model = None      # its process
         ctypes.CDLL(None).personality(NO_RANDOM_ADDRESSES)
         # A node dies with the thread that has started it, so that none is left if the driver is killed.
@@ -158,6 +159,7 @@ class Cluster:
         self.kill(k)
         world.cut_power(k)
         disk.cut_power(self.folder, rng)
+        self.last_power_cut = now()
 
     def replace_machine(self, k):
         self.has_replaced = True

@@ -7,8 +7,8 @@ waiting pop has been TOLD. SYNCED is a WAITAOF behind a step. A READ of all keys
 (2) A client that reads gets at least each number that any client has learnt before, unless a power cut came in between
     and appendfsync is lazy.
 (3) Such a power cut never takes back what was SYNCED. With everysec, it takes back the steps of two seconds at most.
-(4) A node that cannot sync its file after a crash may show changes that it has never acknowledged. They may be gone
-    after the next start."""
+(4) A node that cannot sync the name of a new file after a crash may show changes that it has never acknowledged. A power
+    cut may take them back."""
 import bisect
 import collections
 import math
@@ -32,10 +32,10 @@ def check(history: list[Operation], appendfsync: str, power_cuts: Sequence[float
     return found + [violation for known in accounts.values() for violation in losses(known, appendfsync, cuts)]
 
 
-def unsynced_spans(starts: Sequence[float], failing: Sequence[Sequence[float]]) -> list[tuple[float, float]]:
-    """Returns the lifetimes of the processes that started while syncs failed, and were followed by another one."""
+def unsynced_spans(starts: Sequence[float], failing: Sequence[Sequence[float]], last_cut: float) -> list[tuple[float, float]]:
+    """Returns the lifetimes of the processes that started while syncs failed, before the last power cut."""
     return [(begin, end) for begin, end in zip(starts, starts[1:])
-            if any(first <= begin + START and begin <= last for first, last in failing)]
+            if begin < last_cut and any(first <= begin + START and begin <= last for first, last in failing)]
 
 
 def check_unsynced(history: list[Operation], spans: Sequence[tuple[float, float]]) -> list[Violation]:

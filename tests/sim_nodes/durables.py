@@ -94,6 +94,7 @@ class Durables(Callers):
 
     def wrong(self, upsets: Any) -> list[Violation]:
         history = [o for o in self.history if not is_upset(upsets, o.begin, o.end)]
-        if spans := durable_history.unsynced_spans(self.weather.restarts, self.weather.failing_syncs):
+        last_cut = self.weather.nodes.last_power_cut
+        if spans := durable_history.unsynced_spans(self.weather.restarts, self.weather.failing_syncs, last_cut):
             return durable_history.check_unsynced(history, spans)
         return durable_history.check(history, self.plan.options.get("appendfsync", "always"), self.weather.power_cuts)

@@ -350,11 +350,12 @@ class Durables(Judge):
             self.finds("a change that a client had seen was lost", durable_history.check([op(kind, 1, 5), op(READ, 3, 4)], "no"))
 
     def test_reads_after_a_start_with_a_broken_disk(self):
-        def check(*history, failing=(0, 9)):
-            return durable_history.check_unsynced(list(history), durable_history.unsynced_spans([1, 4], [failing]))
+        def check(*history, failing=(0, 9), last_cut=4):
+            return durable_history.check_unsynced(list(history), durable_history.unsynced_spans([1, 4], [failing], last_cut))
         seen, acknowledged = "a change that a client had seen was lost", "an acknowledged change was lost"
         self.finds(None, check(op(READ, 2, 5), op(READ, 5, 4)))
         self.finds(seen, check(op(READ, 2, 5), op(READ, 5, 4), failing=(3, 9)))
+        self.finds(seen, check(op(READ, 2, 5), op(READ, 5, 4), last_cut=1))
         self.finds(seen, check(op(READ, 2, 5), op(READ, 3, 4)))
         self.finds(acknowledged, check(op(STEP, 0, 5), op(READ, 2, 4)))
         self.finds(acknowledged, check(op(STEP, 0, 5), op(READ, 2, 6), op(READ, 5, 4)))

@@ -406,7 +406,7 @@ enum frame_file_status frame_reader_open(struct frame_reader *r, int fd)
         return FRAME_FILE_NEWER;
     r->use = (enum frame_file_use)use;
     r->id = number_get(head + HEAD_ID, 8);
-    r->published = number_get(head + HEAD_PUBLISHED, 8);
+    r->synced = r->published = number_get(head + HEAD_PUBLISHED, 8);
     r->at = FRAME_FILE_HEAD;
     return FRAME_FILE_OK;
 }
@@ -474,6 +474,8 @@ static enum frame_file_status read_frame(struct frame_reader *r, struct file_fra
     len = number_get(head + FRAME_LEN, 8);
     if (!is_frame_head(r, head, r->at) || len > r->size - r->at - FRAME_FILE_FRAME_HEAD)
         return torn_or_damaged(r);
+    if (number_get(head + FRAME_SYNCED, 8) > r->synced)
+        r->synced = number_get(head + FRAME_SYNCED, 8);
     *frame = (struct file_frame){.kind = (enum file_frame_kind)(head[FRAME_KIND] & KIND_MASK)};
     if (!is_skipped(r, frame->kind)) {
         if ((head = fetch(r, r->at, FRAME_FILE_FRAME_HEAD + len)) == NULL)

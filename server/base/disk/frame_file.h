@@ -126,6 +126,7 @@ struct frame_reader {
     uint64_t size;      /* of the file */
     uint64_t published; /* its size when it got its name */
     uint64_t at;        /* the end of the last frame that was read; 0: the head is not valid */
+    uint64_t synced;    /* the head and the frames so far say that this many bytes were synced */
     uint8_t *buffer;    /* has the bytes of the file from `buffer_at` on */
     uint64_t buffer_at;
     size_t buffer_len, buffer_cap;
