@@ -53,7 +53,7 @@ static struct known_key *find(const struct known *known, uint64_t id)
 
 static bool is_needed(const struct known_key *row, struct summary_now now)
 {
-    bool needed = row->parted || row->unsure || row->stray || row->refused;
+    bool needed = row->parted || row->unsure || row->orphan || row->refused;
 
     for (unsigned side = 0; side < KNOWN_SIDES; side++) {
         const struct known_events *at = &row->at[side];

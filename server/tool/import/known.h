@@ -30,7 +30,7 @@ struct known_key {
     bool kept : 1;    /* the node had another value when the import began, and still has it */
     bool parted : 1;  /* a queue that clients have changed at both servers. It is not copied any more */
     bool unsure : 1;  /* the connection broke while the import wrote the key at the node */
-    bool stray : 1;   /* only the node had it after a restart, so it may be from an old file */
+    bool orphan : 1;  /* only the node had it after a restart, so it may be from an old file */
     bool lost : 1;    /* the node has evicted it, or has restarted since the last copy */
     bool refused : 1; /* reported as refused */
     bool clashed : 1; /* reported as changed at both servers, or as changed after it was lost */

@@ -195,7 +195,7 @@ static void settle(struct job *job)
         remember(job->known, side, &job->is[side]);
     forget_events(job->known);
     job->known->copied = true;
-    job->known->kept = job->known->parted = job->known->stray = job->known->lost = false;
+    job->known->kept = job->known->parted = job->known->orphan = job->known->lost = false;
 }
 
 /* ---- writing ---- */
@@ -397,7 +397,7 @@ static void note_unexplained(struct batch *b, struct job *job)
                        : job->is[KNOWN_SOURCE].digest == 0 ? "is missing at the source"
                                                            : "has another value at this node";
 
-    job->known->stray |= b->pair->situation.restarted && job->is[KNOWN_SOURCE].digest == 0;
+    job->known->orphan |= b->pair->situation.restarted && job->is[KNOWN_SOURCE].digest == 0;
     if (b->pair->is_last_look)
         pair_report(b->pair, "the key %s of database %d %s", LOG_TEXT(job->key), b->db, what);
     else

@@ -70,7 +70,7 @@ enum change { UNCHANGED, CHANGED, VANISHED /* missing, but not known to be delet
  * has restarted may have loaded old values from a file, which must not go to the source. */
 static bool trusts_node(const struct known_key *key, const struct situation *s)
 {
-    return s->clients_moved && !s->restarted && !key->stray;
+    return s->clients_moved && !s->restarted && !key->orphan;
 }
 
 static enum change change_at(enum known_side side, const struct known_key *key, const struct summary *is,

@@ -202,7 +202,7 @@ static void after_a_restart_only_the_events_of_the_key_itself_count(void **state
     assert_int_equal(verdict_in(&after_break, &key, 1, 2), VERDICT_BACK);
     assert_int_equal(verdict_in(&after_restart, &key, 1, 2), VERDICT_OVERRULE);
     assert_int_equal(verdict_in(&after_restart, &unknown, 0, 2), VERDICT_UNEXPLAINED);
-    unknown.stray = true;
+    unknown.orphan = true;
     assert_true(is_needed(&unknown, now));
     assert_int_equal(verdict_in(&after_break, &unknown, 0, 2), VERDICT_UNEXPLAINED);
     verdict_hear(&key, KNOWN_HERE, "set");
