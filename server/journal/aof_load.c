@@ -299,7 +299,7 @@ static bool read_file(struct loading *l, int fd)
 }
 
 /* Returns where the frames end on the disk, or 0 if they cannot be read. After a failed sync, the page cache
- * may have more. The synced part stays in the cache, because the disk may be unreadable. */
+ * may have more. Only the end is dropped from it, because the disk may be unreadable. */
 static uint64_t end_on_disk(int fd, uint64_t synced)
 {
     enum { PAGE_MAX = 2 << 20 }; /* the kernel drops only whole pages */
@@ -316,8 +316,8 @@ static uint64_t end_on_disk(int fd, uint64_t synced)
 }
 
 /* After a crash, the last frames may be only in the page cache. If the disk does not take them, a later start
- * may lack them, so the file is read again without them. Frames that may have been acknowledged are never
- * dropped. Returns false if the node must not start. */
+ * may lack them, so the file is read again without them. This is not done if unsynced frames may have
+ * been acknowledged. Returns false if the node must not start. */
 static bool sync_or_drop_tail(struct loading *l)
 {
     uint64_t end;
