@@ -9,8 +9,8 @@ static void on_member(void *owner, enum member_event event, const struct record 
 {
     struct control *c = owner;
 
+    drain_note_member(c, event, record); /* first, because an operator may react to the log */
     publish_log_member(event, record);
-    drain_note_member(c, event, record);
     if (event == MEMBER_SUSPECTED && record->probation == 0)
         c->suspected_ms = clock_ticks_ms();
     if (event == MEMBER_FAILED) {

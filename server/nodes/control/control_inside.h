@@ -96,12 +96,12 @@ struct control {
         joint_keys_until_ms; /* until then, a draining node waits for joined keys (locations/joint_keys.h) */
     /* The last node that has joined with weight 0, and until when a draining node waits for its weight. */
     struct node_id newcomer;
-    int64_t newcomer_until_ms;
-    bool told_no_room;  /* it has logged that the other nodes have no room */
-    bool waited;        /* the drain is over, and no operator has ended it early */
-    bool told_delay;    /* the log has said why the stop takes so long */
-    bool awaits_holder; /* the log has said so */
-    bool is_fencing;    /* waits until a quorum has the new data epochs; standby/standby.h */
+    _Atomic int64_t newcomer_until_ms; /* control_drain() reads it, too */
+    bool told_no_room;                 /* it has logged that the other nodes have no room */
+    bool waited;                       /* the drain is over, and no operator has ended it early */
+    bool told_delay;                   /* the log has said why the stop takes so long */
+    bool awaits_holder;                /* the log has said so */
+    bool is_fencing;                   /* waits until a quorum has the new data epochs; standby/standby.h */
     bool stop, left, members_changed, seeds_changed;
     struct first_share first_share;
     struct cached_manifest manifest;

@@ -162,8 +162,10 @@ bool control_may_find_others(const struct control *c)
 
 bool control_drain(struct control *c)
 {
+    bool has_newcomer = clock_ticks_ms() < c->newcomer_until_ms; /* it may not be in the status yet */
+
     if (option_live(&c->server->options, cluster_drain_timeout) == 0 ||
-        (!others_are_there(c) && !control_may_find_others(c)) ||
+        (!has_newcomer && !others_are_there(c) && !control_may_find_others(c)) ||
         !mailbox_put(c, &(struct notice){.kind = NOTICE_DRAIN}))
         return false;
     atomic_store_explicit(&c->draining, true, memory_order_relaxed);
