@@ -195,7 +195,7 @@ static void resume(struct aof *a, const struct frame_reader *read, int sync_erro
 
     a->has_kept_keys = true;
     if (!frame_writer_resume(&f->writer, read) || sync_error != 0 || !file_sync_folder(AOF_PATH) ||
-        !aof_file_note(a, f)) {
+        !aof_file_add_writer_info(a, f)) {
         aof_break(a, "write", strerror(sync_error != 0 ? sync_error : errno));
         return;
     }

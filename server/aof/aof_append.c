@@ -21,14 +21,14 @@ static bool is_lazy(const struct aof *a)
     return option_live(&a->server->options, appendfsync) != APPENDFSYNC_ALWAYS;
 }
 
-/* The note is synced, because it must be there after a power cut. */
-bool aof_file_note(const struct aof *a, struct aof_file *f)
+/* The frame is synced, because it must be there after a power cut. */
+bool aof_file_add_writer_info(const struct aof *a, struct aof_file *f)
 {
     uint8_t bytes[AOF_WRITER_INFO_BYTES];
 
-    f->note = aof_writer_info_now(a->process, is_lazy(a));
-    f->note.last_loss_us = last_loss_settle(&a->server->last_loss, (uint64_t)clock_now_us());
-    aof_writer_info_put(&f->note, bytes);
+    f->info = aof_writer_info_now(a->process, is_lazy(a));
+    f->info.last_loss_us = last_loss_settle(&a->server->last_loss, (uint64_t)clock_now_us());
+    aof_writer_info_put(&f->info, bytes);
     return frame_writer_append(&f->writer, FILE_FRAME_OPENED, &(struct iovec){bytes, sizeof bytes}, 1) &&
            (f->writer.beside != NULL || frame_writer_sync(&f->writer));
 }
@@ -114,7 +114,7 @@ static void reserve(struct aof *a)
         a->reserved = size;
     if (a->reserved < size + ahead && (error = allocate(a, a->reserved, end)) == 0)
         a->reserved = end;
-    if (error == 0 && !a->file.note.is_lazy)
+    if (error == 0 && !a->file.info.is_lazy)
         frame_writer_pad(&a->file.writer);
     if (error != 0 && a->full[0] != '\0')
         release_reserve(a);
@@ -195,16 +195,16 @@ static bool secure(struct aof *a, bool syncs)
 
 /* If appendfsync has changed, the next start must know that a power cut may have lost something. It must also
  * know if the wall clock was set. */
-static bool renew_note(struct aof *a)
+static bool renew_writer_info(struct aof *a)
 {
     int error;
 
-    if (a->file.note.is_lazy == is_lazy(a) && a->file.note.ahead_ms == aof_writer_ahead_ms())
+    if (a->file.info.is_lazy == is_lazy(a) && a->file.info.ahead_ms == aof_writer_ahead_ms())
         return true;
     pthread_mutex_lock(&a->lock);
     begin_sync(a);
     pthread_mutex_unlock(&a->lock);
-    error = aof_file_note(a, &a->file) ? 0 : errno;
+    error = aof_file_add_writer_info(a, &a->file) ? 0 : errno;
     LOCKED(&a->lock);
     a->is_syncing = false;
     if (error != 0)
@@ -220,7 +220,7 @@ static bool append_some(struct aof *a)
     struct aof_file *f = &a->file;
     const char *failure;
     unsigned n = 0;
-    bool ok = renew_note(a);
+    bool ok = renew_writer_info(a);
 
     if (ok && !(ok = frame_writer_mark(&f->writer, false)))
         fail(a, "write", strerror(errno));
@@ -236,7 +236,7 @@ static bool append_some(struct aof *a)
         fail(a, "record", failure);
     if (n == 0)
         return false;
-    ok = ok && secure(a, !f->note.is_lazy);
+    ok = ok && secure(a, !f->info.is_lazy);
     for (unsigned i = 0; i < n; i++)
         (ok ? journal_confirm : journal_reject)(f->reader, &frames[i]);
     aof_wake_clients(a);
@@ -261,7 +261,7 @@ static const char *publish(struct aof *a)
     if ((failure = journal_failure(next->reader)) != NULL)
         return failure;
     next->last = next->last > last ? next->last : last;
-    if (aof_file_note(a, next) && frame_writer_publish(&next->writer, AOF_PATH))
+    if (aof_file_add_writer_info(a, next) && frame_writer_publish(&next->writer, AOF_PATH))
         return NULL;
     failure = strerror(errno);
     if (next->writer.beside == NULL) /* it is not known which file a power cut would leave */
@@ -329,7 +329,7 @@ static void finish(struct aof *a)
         ;
     if (!secure(a, true))
         return;
-    if (aof_file_note(a, &a->file) && frame_writer_mark(w, true) &&
+    if (aof_file_add_writer_info(a, &a->file) && frame_writer_mark(w, true) &&
         frame_writer_append(w, FILE_FRAME_CLOSED, NULL, 0))
         (void)secure(a, true);
     (void)!ftruncate(w->fd, (off_t)w->size); /* frees the padding and the reserved space */
@@ -370,7 +370,7 @@ static struct duties wait_for_duties(struct aof *a, bool has_more)
  * each other. So if many clients write, let some more changes gather. A single client is never delayed. */
 static void gather(struct aof *a)
 {
-    if (a->file.note.is_lazy && atomic_exchange_explicit(&a->is_crowded, false, memory_order_relaxed))
+    if (a->file.info.is_lazy && atomic_exchange_explicit(&a->is_crowded, false, memory_order_relaxed))
         usleep(GATHER_US);
 }
 

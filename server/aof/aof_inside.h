@@ -17,7 +17,7 @@ struct aof_file {
     struct frame_writer writer;
     struct journal_reader *reader;
     uint64_t last;               /* the last group that was written */
-    struct aof_writer_info note; /* its last one */
+    struct aof_writer_info info; /* its last one */
 };
 
 enum compaction {
@@ -35,7 +35,7 @@ struct aof_thread {
 struct aof {
     struct server *server;
     struct pidfile claim;
-    uint64_t process;        /* for its notes */
+    uint64_t process;        /* for its writer info */
     _Atomic bool compresses; /* once it is set, it stays so, and the next start learns it from the file */
     _Atomic bool is_crowded; /* many clients of one worker have waited since the appender last looked */
     /* Only for the appender. If the reader has no open file, it only keeps groups from being committed. */
@@ -99,8 +99,7 @@ void aof_wake_clients(struct aof *aof);
 
 void *aof_run_appender(void *aof);
 void *aof_run_keeper(void *aof);
-/* Appends a struct aof_writer_info. */
-bool aof_file_note(const struct aof *aof, struct aof_file *file);
+bool aof_file_add_writer_info(const struct aof *aof, struct aof_file *file);
 /* Appends a frame of records. Returns false on failure, with the reason in errno. */
 bool aof_file_append(struct aof *aof, struct aof_file *file, const struct journal_frame *frame);
 /* Writes the frame to a file that has no name yet, and frees it. Returns false on failure, with the reason in

@@ -21,31 +21,31 @@ int64_t aof_writer_ahead_ms(void)
 
 struct aof_writer_info aof_writer_info_now(uint64_t process, bool is_lazy)
 {
-    struct aof_writer_info note = {.is_lazy = is_lazy, .has_clock = true, .process = process};
+    struct aof_writer_info info = {.is_lazy = is_lazy, .has_clock = true, .process = process};
     struct timespec up;
 
-    machine_boot_id(note.boot);
-    note.ahead_ms = aof_writer_ahead_ms();
+    machine_boot_id(info.boot);
+    info.ahead_ms = aof_writer_ahead_ms();
     /* If the thread is paused between two readings, they are of no use. */
     do {
-        note.now_ms = clock_items().ms;
+        info.now_ms = clock_items().ms;
         clock_gettime(CLOCK_BOOTTIME, &up);
-    } while (clock_items().ms - note.now_ms > ROUNDING_MS / 4);
-    note.up_ms = (int64_t)up.tv_sec * 1000 + up.tv_nsec / 1000000;
-    return note;
+    } while (clock_items().ms - info.now_ms > ROUNDING_MS / 4);
+    info.up_ms = (int64_t)up.tv_sec * 1000 + up.tv_nsec / 1000000;
+    return info;
 }
 
-void aof_writer_info_put(const struct aof_writer_info *note, uint8_t bytes[AOF_WRITER_INFO_BYTES])
+void aof_writer_info_put(const struct aof_writer_info *info, uint8_t bytes[AOF_WRITER_INFO_BYTES])
 {
     uint8_t *at = bytes + CLOCK_AT;
 
-    bytes[0] = note->is_lazy;
-    memcpy(bytes + 1, note->boot, sizeof note->boot);
-    at = number_put(at, note->process, 8);
-    at = number_put(at, (uint64_t)note->now_ms, 8);
-    at = number_put(at, (uint64_t)note->up_ms, 8);
-    at = number_put(at, (uint64_t)note->ahead_ms, 8);
-    number_put(at, note->last_loss_us, 8);
+    bytes[0] = info->is_lazy;
+    memcpy(bytes + 1, info->boot, sizeof info->boot);
+    at = number_put(at, info->process, 8);
+    at = number_put(at, (uint64_t)info->now_ms, 8);
+    at = number_put(at, (uint64_t)info->up_ms, 8);
+    at = number_put(at, (uint64_t)info->ahead_ms, 8);
+    number_put(at, info->last_loss_us, 8);
 }
 
 static bool take_time(const uint8_t *at, int64_t *ms)
@@ -54,22 +54,22 @@ static bool take_time(const uint8_t *at, int64_t *ms)
     return *ms > -TIME_MAX && *ms < TIME_MAX;
 }
 
-bool aof_writer_info_take(struct slice bytes, struct aof_writer_info *note)
+bool aof_writer_info_take(struct slice bytes, struct aof_writer_info *info)
 {
     const uint8_t *at;
 
     if (bytes.len < CLOCK_AT)
         return false;
-    *note = (struct aof_writer_info){.is_lazy = bytes.data[0] != 0};
-    memcpy(note->boot, bytes.data + 1, sizeof note->boot);
+    *info = (struct aof_writer_info){.is_lazy = bytes.data[0] != 0};
+    memcpy(info->boot, bytes.data + 1, sizeof info->boot);
     if (bytes.len < LAST_LOSS_AT)
         return true;
     at = bytes.data + CLOCK_AT;
-    note->process = number_get(at, 8);
-    note->has_clock = take_time(at + 8, &note->now_ms) && take_time(at + 16, &note->up_ms) &&
-                      take_time(at + 24, &note->ahead_ms);
+    info->process = number_get(at, 8);
+    info->has_clock = take_time(at + 8, &info->now_ms) && take_time(at + 16, &info->up_ms) &&
+                      take_time(at + 24, &info->ahead_ms);
     if (bytes.len >= AOF_WRITER_INFO_BYTES)
-        note->last_loss_us = number_get(bytes.data + LAST_LOSS_AT, 8);
+        info->last_loss_us = number_get(bytes.data + LAST_LOSS_AT, 8);
     return true;
 }
 

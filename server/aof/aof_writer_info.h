@@ -1,10 +1,10 @@
-/* aof_writer_info.h - the note in which a writer of the journal describes itself (FILE_FRAME_OPENED).
+/* aof_writer_info.h - the frame in which a writer of the journal describes itself (FILE_FRAME_OPENED).
  *
- * The process writes a note before it appends, when appendfsync changes, when the wall clock is set, and when
- * it stops. A new file has its first note behind the frames of the compaction.
+ * The process writes one before it appends, when appendfsync changes, when the wall clock is set, and when
+ * it stops. A new file has its first one after the frames of the compaction.
  *
  * Records have the times of the writer's clock of items (base/clock.h), which ignores that the wall clock is
- * set. The notes say how the clock of one process relates to that of the next. So a replay sees the same
+ * set. These frames say how the clock of one process relates to that of the next. So a replay sees the same
  * order and the same distances as the writers did.
  *
  *   1   0 for `appendfsync always`, otherwise 1
@@ -29,13 +29,13 @@ struct aof_writer_info {
 };
 enum { AOF_WRITER_INFO_BYTES = 1 + MACHINE_BOOT_ID + 5 * 8 };
 
-/* Returns the note of this process. */
+/* Returns the writer info of this process. */
 struct aof_writer_info aof_writer_info_now(uint64_t process, bool is_lazy);
-/* Returns the `ahead_ms` that such a note would have. */
+/* Returns the `ahead_ms` that it would have. */
 int64_t aof_writer_ahead_ms(void);
-void aof_writer_info_put(const struct aof_writer_info *note, uint8_t bytes[AOF_WRITER_INFO_BYTES]);
-/* Returns false if these bytes are no note. */
-bool aof_writer_info_take(struct slice bytes, struct aof_writer_info *note);
+void aof_writer_info_put(const struct aof_writer_info *info, uint8_t bytes[AOF_WRITER_INFO_BYTES]);
+/* Returns false if the bytes are malformed. */
+bool aof_writer_info_take(struct slice bytes, struct aof_writer_info *info);
 /* Returns what must be added to the times of one writer to get those of the next. A writer without
  * `has_clock` has Unix times. */
 int64_t aof_writer_shift_ms(const struct aof_writer_info *earlier, const struct aof_writer_info *later);

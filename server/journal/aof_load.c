@@ -88,7 +88,7 @@ struct loading {
     struct server *server;
     struct frame_reader file;
     struct replay_report report;
-    struct aof_writer_info note; /* the last one */
+    struct aof_writer_info info; /* the last one */
     uint64_t lazy_end; /* changes up to this byte may have been acknowledged before they were synced */
     bool is_closed;
     int fd;         /* of the file, or -1 */
@@ -174,8 +174,8 @@ static bool read_frames(struct loading *l, struct replay *replay, struct file_cl
     while (status == FRAME_FILE_OK && (status = frame_reader_next(&l->file, &frame)) == FRAME_FILE_OK) {
         l->is_closed = frame.kind == FILE_FRAME_CLOSED;
         if (frame.kind == FILE_FRAME_OPENED)
-            (void)aof_writer_info_take(frame.bytes, &l->note);
-        if (frame.kind == FILE_FRAME_RECORDS && l->note.is_lazy)
+            (void)aof_writer_info_take(frame.bytes, &l->info);
+        if (frame.kind == FILE_FRAME_RECORDS && l->info.is_lazy)
             l->lazy_end = l->file.at;
         file_clocks_apply(clocks, l->file.at, replay);
         if (frame.kind == FILE_FRAME_RECORDS && (applied = replay_frame(replay, frame.bytes)) != REPLAY_OK)
@@ -207,7 +207,7 @@ static uint64_t kept_keys(struct server *server)
 
 static void log_result(const struct loading *l, int64_t began_ms)
 {
-    char boot[sizeof l->note.boot];
+    char boot[sizeof l->info.boot];
 
     log_event(l->report.mismatches == 0 ? LOG_LEVEL_NOTICE : LOG_LEVEL_WARNING, "journal_read",
               "path=" AOF_PATH " bytes=%llu records=%llu keys=%llu keys_lost=%llu closed=%d ms=%lld",
@@ -215,7 +215,7 @@ static void log_result(const struct loading *l, int64_t began_ms)
               (unsigned long long)kept_keys(l->server), (unsigned long long)l->report.mismatches,
               l->is_closed, (long long)(clock_ticks_ms() - began_ms));
     machine_boot_id(boot);
-    if (!l->is_closed && l->note.is_lazy && (boot[0] == '\0' || memcmp(boot, l->note.boot, sizeof boot) != 0))
+    if (!l->is_closed && l->info.is_lazy && (boot[0] == '\0' || memcmp(boot, l->info.boot, sizeof boot) != 0))
         log_event(LOG_LEVEL_WARNING, "journal_may_be_old",
                   "path=" AOF_PATH ": the machine has crashed while appendfsync was not always, so the last "
                   "changes of kept keys may be lost");
@@ -292,7 +292,7 @@ static bool read_file(struct loading *l, int fd)
     bool ok = replay_file(l, fd) || (l->lacks_memory && replay_with_more_memory(l, fd));
 
     if (ok && l->report.mismatches == 0)
-        last_loss_merge(&l->server->last_loss, l->note.last_loss_us, (uint64_t)clock_now_us());
+        last_loss_merge(&l->server->last_loss, l->info.last_loss_us, (uint64_t)clock_now_us());
     if (ok && l->until_ms == 0)
         log_result(l, began_ms);
     return ok;

@@ -33,7 +33,7 @@ static void sum_shifts(struct file_clocks *c)
 
 bool file_clocks_read(struct file_clocks *c, int fd)
 {
-    struct aof_writer_info last = {0}, note;
+    struct aof_writer_info last = {0}, info;
     struct frame_reader reader;
     struct file_frame frame;
     enum frame_file_status status = frame_reader_open(&reader, fd);
@@ -43,17 +43,17 @@ bool file_clocks_read(struct file_clocks *c, int fd)
     *c = (struct file_clocks){0};
     reader.skips_records = true;
     while (ok && status == FRAME_FILE_OK && (status = frame_reader_next(&reader, &frame)) == FRAME_FILE_OK) {
-        if (frame.kind != FILE_FRAME_OPENED || !aof_writer_info_take(frame.bytes, &note))
+        if (frame.kind != FILE_FRAME_OPENED || !aof_writer_info_take(frame.bytes, &info))
             continue;
         if (c->len > 0)
-            c->all[c->len - 1].clock.shift_ms = aof_writer_shift_ms(&last, &note);
-        ok = add(c, &cap, (struct file_clock){c->len > 0 ? reader.at : 0, {.ignores_wall = note.has_clock}});
-        last = note;
+            c->all[c->len - 1].clock.shift_ms = aof_writer_shift_ms(&last, &info);
+        ok = add(c, &cap, (struct file_clock){c->len > 0 ? reader.at : 0, {.ignores_wall = info.has_clock}});
+        last = info;
     }
     frame_reader_free(&reader);
-    note = aof_writer_info_now(~last.process, false);
+    info = aof_writer_info_now(~last.process, false);
     if (c->len > 0)
-        c->all[c->len - 1].clock.shift_ms = aof_writer_shift_ms(&last, &note);
+        c->all[c->len - 1].clock.shift_ms = aof_writer_shift_ms(&last, &info);
     sum_shifts(c);
     return ok;
 }

@@ -12,7 +12,7 @@ struct file_clocks {
     size_t len, next;
 };
 
-/* Reads the notes of the file, up to its end or its first fault. Returns false if memory is short. */
+/* Reads the writer info in the file, up to its end or its first fault. Returns false if memory is short. */
 bool file_clocks_read(struct file_clocks *clocks, int fd);
 /* Call it before each frame is replayed, in their order. `end` is the place behind the frame. */
 void file_clocks_apply(struct file_clocks *clocks, uint64_t end, struct replay *replay);
