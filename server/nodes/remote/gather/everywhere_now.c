@@ -134,9 +134,7 @@ static bool ask_once(struct exec *x, uint16_t member, enum everywhere_kind kind,
     s->answered = s->valid = s->refused = false;
     if (call == NULL)
         return false;
-    /* The worker's clock stands still during a script, but each question gets its full time. */
-    call->began = clock_steady();
-    call->quits = after(call->began, (span){o.silence_ms});
+    call_count_silence_from_now(call);
     if (!link_answers_now(l, call, MAX_WAIT_MS) && !s->answered)
         call_forget(&call);
     return s->valid;

@@ -795,6 +795,12 @@ struct call *call_message(struct worker *w, uint16_t to, struct slice bytes, con
     return c;
 }
 
+void call_count_silence_from_now(struct call *c)
+{
+    c->began = clock_steady();
+    c->quits = after(c->began, (span){c->silence_ms});
+}
+
 void call_hurry(struct call *c)
 {
     struct link *l = c->link;

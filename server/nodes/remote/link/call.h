@@ -127,6 +127,9 @@ struct call *call_message(struct worker *w, uint16_t to, struct slice body,
  * if the request was executed at the last moment, and with CALL_REFUSED otherwise. Nodes that do not
  * answer this message make it end with CALL_LOST. */
 void call_hurry(struct call *call);
+/* For a read that a script has just begun. The worker's clock is not updated during a script, so the time
+ * that the script has run would count as silence of the other node. */
+void call_count_silence_from_now(struct call *call);
 /* Drops a call whose reply is not needed any more: `done` will not be called. */
 void call_forget(struct call **call);
 
