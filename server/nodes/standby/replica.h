@@ -77,6 +77,8 @@ struct replica {
     uint64_t bring_cursor;
 };
 
+/* A granule's PROMOTION state is in cluster/granule. These arrays track the work that follows from it. They
+ * are separate because different threads write them. */
 struct replicas {
     pthread_mutex_t lock;
     struct replica all[HIDDEN_REPLICAS];
