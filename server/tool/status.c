@@ -11,6 +11,7 @@
 #include "server/tool/survey/health_verdict.h"
 #include "server/tool/survey/node_texts.h"
 #include "server/tool/survey/replicas.h"
+#include "server/tool/survey/slot_waits.h"
 #include "server/tool/survey/totals.h"
 #include "server/tool/survey/voters.h"
 
@@ -310,6 +311,7 @@ static void show_cluster(struct node *node, const redisReply *info, const redisR
     show_state(info, names);
     show_absent(info, names);
     show_advice("unserved", info, "cluster_unserved");
+    slot_waits_print(stdout, nodes);
     show_consistency(info);
     replicas_show(node, info, nodes);
     if (has_totals)

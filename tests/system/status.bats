@@ -125,6 +125,13 @@ start_with_sessions()
     eventually grep 'warning event=placement .* slots_here=0 ' "${LOGS[0]}"
 }
 
+# bats test_tags=extended
+@test "corral status shows what the other nodes wait for" {
+    LEASE_MS=30000 start_cluster 3
+    kill -KILL "${PIDS[2]}"
+    eventually status_has "^unserved +at 127.0.0.1:${PORTS[1]}, [0-9]+ slots wait for the previous lease "
+}
+
 @test "corral status --check and --json give a verdict if the node refuses or is gone" {
     needs python3
     start_node --requirepass secret

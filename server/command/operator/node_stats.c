@@ -28,6 +28,7 @@
 #include "server/nodes/control/consistency.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
+#include "server/nodes/control/unserved.h"
 #include "server/nodes/loss/losses.h"
 #include "server/options/announce.h"
 #include "server/herd/advice.h"
@@ -153,6 +154,15 @@ static void say_protection(struct exec *x, struct out *text)
     hooks.protection(x->server, &p);
     say(text, " unprotected=%s unprotected_ms=%" PRIu64, protection_word(p.gap),
         p.gap != GAP_NONE ? protection_age_ms(&p, x->steady) : 0);
+}
+
+/* Adds a word such as WAIT_VOTERS=slots,microseconds for each reason why slots are unserved. */
+static void say_waits(const struct unserved_slots *by_reason, struct out *text)
+{
+    for (unsigned reason = 0; reason < WAIT_REASONS; reason++)
+        if (by_reason[reason].count > 0)
+            say(text, " %s=%u,%" PRId64, unserved_reason_name(reason), by_reason[reason].count,
+                by_reason[reason].left_us);
 }
 
 static void say_losses(struct exec *x, struct out *text)
@@ -293,11 +303,14 @@ void cmd_nodes(struct exec *x, struct request *rq)
         reply_error(x, "ERR syntax error: NODES [HISTORY]");
         return;
     }
-    if (x->server->control != NULL && x->asked == NULL)
+    if (x->server->control != NULL)
         control_status(x->server->control, &status);
+    if (x->asked != NULL) /* the node that asks lists the absent nodes */
+        status.absent.count = 0;
     say_place(x, &text);
     say_stats(x, &text);
     say_protection(x, &text);
+    say_waits(status.unserved, &text);
     say_advice(x, x->server->control != NULL && x->asked == NULL ? &status.voters : NULL, &text);
     if (history)
         say_history(x, &text);

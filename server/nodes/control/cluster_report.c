@@ -8,6 +8,7 @@
 #include "server/nodes/control/consistency.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
+#include "server/nodes/control/unserved.h"
 #include "server/nodes/locations/joint_keys.h"
 
 /* The counters of workers that belong to the cluster report. counters.def says what they count. */
@@ -154,26 +155,12 @@ static void member_line(const struct member_list *list, const char *as, size_t i
 /* Describes the i-th group of slots that nobody serves. Returns false if there are fewer. */
 static bool unserved_line(const struct unserved_slots *by_reason, size_t i, char *line, size_t len)
 {
-    enum { SECOND_US = 1000 * 1000 };
-    static const struct {
-        const char *event, *then;
-    } texts[] = {
-#define WAIT(reason, when, event, limit, then) {event, then},
-#include "cluster/granule/states.def"
-    };
-    _Static_assert(sizeof texts / sizeof *texts == WAIT_REASONS, "cluster.h has the number of reasons");
+    char text[UNSERVED_TEXT_MAX];
 
-    for (size_t reason = 0, group = 0; reason < WAIT_REASONS; reason++) {
-        const struct unserved_slots *slots = &by_reason[reason];
-        char limit[128] = "as long as it takes";
-
-        if (slots->count == 0 || group++ < i)
+    for (unsigned reason = 0, group = 0; reason < WAIT_REASONS; reason++) {
+        if (by_reason[reason].count == 0 || group++ < i)
             continue;
-        if (slots->left_us > 0)
-            snprintf(limit, sizeof limit, "up to %lld s more. Then %s",
-                     (long long)(slots->left_us + SECOND_US - 1) / SECOND_US, texts[reason].then);
-        snprintf(line, len, "unserved%zu:%u slots wait for %s, for %s", i, slots->count, texts[reason].event,
-                 limit);
+        snprintf(line, len, "unserved%zu:%s", i, unserved_describe(reason, &by_reason[reason], text));
         return true;
     }
     return false;

@@ -46,8 +46,8 @@ struct paging {
     struct round *round;
 };
 
-/* The flags of a granule are not one state, because they combine: it can be closed while it is swept, set
- * aside, and has guests. They are arrays because the sweep and routes_close() take sets of granules. */
+/* The flags of a granule are not one state, because it can be closed, swept and set aside, and have guests,
+ * all at once. They are arrays because the sweep and routes_close() take sets of granules. */
 struct handover {
     struct moves *moves;
     struct pulls *pulls;

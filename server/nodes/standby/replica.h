@@ -78,7 +78,7 @@ struct replica {
 };
 
 /* A granule's PROMOTION state is in cluster/granule. These arrays track the work that follows from it. They
- * are separate because different threads write them. */
+ * are not one state, because the control thread and worker 0 advance independently. */
 struct replicas {
     pthread_mutex_t lock;
     struct replica all[HIDDEN_REPLICAS];

@@ -21,6 +21,8 @@ def play(s):
         for k in 2, 3:
             text = s.info(k, "cluster_unserved0")
             assert re.fullmatch(f"{slots} slots wait for their holder .* up to 1[0-3] s more. Then they begin empty", text), text
+        other = s.client(2)("NODES")[1]
+        assert re.search(rf" WAIT_HOLDER={slots},\d{{7,8}}\b", other), other
         sleep(8)
         assert not s.agree() and s.logged("event=holder_awaited")
         s.until_agreed()
