@@ -52,7 +52,7 @@ static bool revise_entry(struct standby *s, unsigned g, struct manifest_entry b,
         flushes_forget(&s->manifest.flushes, g);
     was->transfer = b.transfer;
     b.has_items = b.data_epoch.number > 0 && b.items_id == s->opened[g];
-    if (s->is_source_stale[g])
+    if (s->sources[g] == SOURCE_STALE)
         b.source = nobody;
     if (is_same(&b, was))
         return false;
@@ -119,9 +119,9 @@ void standby_mark_source_stale(struct server *server, unsigned granule)
         return;
     LOCKED(&s->lock);
     for (unsigned g = 0; g < GRANULES_MAX; g++) {
-        if (!s->has_source[g] || s->is_source_stale[g] || (g != granule && granule != GRANULES_MAX))
+        if (s->sources[g] != SOURCE_VALID || (g != granule && granule != GRANULES_MAX))
             continue;
-        s->is_source_stale[g] = true;
+        s->sources[g] = SOURCE_STALE;
         s->stale_sources++;
         differs |= s->manifest.granules[g].source.boots > 0;
         s->manifest.granules[g].source = nobody;
@@ -242,11 +242,10 @@ static void follow_sources(struct change *c)
     LOCKED(&s->lock);
 
     for (unsigned g = 0; g < c->next->view->rules.granules; g++) {
-        c->is_new[g] = s->has_source[g] != (c->next->source[g] != NOBODY);
-        s->has_source[g] = c->next->source[g] != NOBODY;
-        if (!s->has_source[g] && s->is_source_stale[g]) {
-            s->is_source_stale[g] = false;
-            s->stale_sources--;
+        c->is_new[g] = (s->sources[g] == SOURCE_NONE) != (c->next->source[g] == NOBODY);
+        if (c->is_new[g]) {
+            s->stale_sources -= s->sources[g] == SOURCE_STALE;
+            s->sources[g] = s->sources[g] == SOURCE_NONE ? SOURCE_VALID : SOURCE_NONE;
         }
     }
 }
@@ -289,7 +288,7 @@ static bool is_after_its_pull(void *arg, uint8_t db, struct slice name, const st
 
     (void)db;
     (void)note;
-    return !s->has_source[g] && s->manifest.granules[g].source.boots == 0;
+    return s->sources[g] == SOURCE_NONE && s->manifest.granules[g].source.boots == 0;
 }
 
 void manifest_tick(struct worker *w)

@@ -27,6 +27,13 @@ enum fence_state {
     FENCING_DONE
 };
 
+/* Whether this node pulls the items of a granule from another one. */
+enum source_state {
+    SOURCE_NONE,
+    SOURCE_VALID,
+    SOURCE_STALE /* it does, but its standby must not */
+};
+
 struct standby {
     pthread_mutex_t lock;
     _Atomic bool has_news; /* worker 0 has to look at the feeds */
@@ -55,10 +62,9 @@ struct standby {
     uint64_t recovered_version;          /* of the manifest, when the last recovery ended */
     uint64_t recovered_group;            /* of the journal, at the same moment */
     uint32_t opened[GRANULES_MAX];       /* the `items_id` with which this node last served each granule */
-    bool has_source[GRANULES_MAX];
-    bool is_source_stale[GRANULES_MAX]; /* the standby must not pull from the source */
-    unsigned stale_sources;             /* how many are */
-    struct store_local *local;          /* for the control thread */
+    enum source_state sources[GRANULES_MAX];
+    unsigned stale_sources;    /* how many are SOURCE_STALE */
+    struct store_local *local; /* for the control thread */
 
     /* ---- protection_state.c ---- */
     _Atomic enum protection_gap gap; /* as far as it follows from the fields under the lock */
