@@ -19,6 +19,7 @@ import math
 from history import MISS, OK, REFUSED, UNKNOWN, Violation, end_of
 
 LATE = 10  # seconds after its begin in which a POP without a reply may still take a job
+HANGUP = 0.1  # the same after its end, for a POP that has waited longer
 ADD, POP, MOVE, DONE, WAITS, KEPT = "ADD", "POP", "MOVE", "DONE", "WAITS", "KEPT"
 
 
@@ -30,7 +31,7 @@ def check(history, upsets=()):
         if operation.value is not None:
             jobs[operation.key, operation.value][operation.kind].append(operation)
     overtaken = overtakers(jobs)
-    pops = sorted(o.begin for o in history if o.kind == POP and o.outcome == UNKNOWN)
+    pops = sorted((o.begin, max(o.begin + LATE, o.end + HANGUP)) for o in history if o.kind == POP and o.outcome == UNKNOWN)
     popped = {o.key for o in history if o.kind == POP}
     found, lost = [], []
     for (queue, _), seen in jobs.items():
@@ -41,7 +42,7 @@ def check(history, upsets=()):
         elif seen[ADD][0].outcome == OK and not seen[POP] + seen[MOVE] + seen[WAITS] + seen[KEPT]:
             if not is_upset(upsets, seen[ADD][0].begin, until):
                 lost.append((until, seen[ADD][0]))
-    return (found + unexplained([job for job in lost if job[1].key in popped], pops) +
+    return (found + unexplained([job for job in lost if job[1].key in popped], [begin for begin, _ in pops]) +
             unexplained([job for job in lost if job[1].key not in popped], []))
 
 
@@ -50,7 +51,7 @@ def is_upset(upsets, begin, end):
 
 
 def is_wrong(seen, until, upsets, pops):
-    """Returns what is wrong with a job, except that it may be lost. `pops` are the begins of all POPs without a reply."""
+    """Returns what is wrong with a job, except that it may be lost. `pops` says when each POP without a reply could take one."""
     taken = seen[POP] + seen[MOVE]
     done = [o for o in seen[DONE] if o.outcome == OK]
     if not seen[ADD]:
@@ -61,7 +62,7 @@ def is_wrong(seen, until, upsets, pops):
         return "a job was given to two workers"
     if len(taken + seen[WAITS]) > 1 or len(seen[WAITS] + seen[KEPT] + done) > 1:
         return "a job is back"
-    if taken and taken[0].begin > until and not (seen[POP] and any(seen[ADD][0].begin - LATE < pop < until for pop in pops)):
+    if taken and taken[0].begin > until and not (seen[POP] and is_upset(pops, seen[ADD][0].begin, until)):
         return "a job is back after a later one was taken"
     if any(o.outcome == MISS and not is_upset(upsets, taken[0].begin, o.end) for o in seen[DONE]):
         return "a job was lost while a worker did it"

@@ -55,6 +55,11 @@ class Jobs(unittest.TestCase):
         self.wrong("a job is back after a later one was taken", "ADD a 1-2\nADD b 3-4\nPOP b 5-6\nPOP a 7-8\nPOP - 9-10 unknown")
         self.wrong("a job is back after a later one was taken", "POP - 1-2 unknown\nADD a 31-32\nADD b 33-34\nPOP b 35-36\nPOP a 37-38")
 
+    def test_a_pop_can_take_a_job_until_its_client_disconnects(self):
+        jobs = "ADD a 601-602\nADD b 603-604\nPOP b 605-606\nPOP a 607-608\n"
+        self.right(jobs + "POP - 1-601 unknown")
+        self.wrong("a job is back after a later one was taken", jobs + "POP - 1-600.5 unknown")
+
     def test_a_move_without_reply_takes_none(self):
         self.wrong("a job was lost", "ADD a 1-2\nMOVE - 3-4 unknown")
         self.right("ADD a 1-2\nMOVE - 3-4 unknown\nKEPT a 5-6")
