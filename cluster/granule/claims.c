@@ -510,13 +510,22 @@ bool cluster_is_stranded(const struct cluster *c)
     return !cluster_has_quorum(c) && holds_something(c);
 }
 
+/* For a node that is alone. Its wait is short, because Docker kills a container 10 s after SIGTERM. */
+static bool may_be_cut_off(const struct cluster *c)
+{
+    FOR_EACH_MEMBER (r, c->members)
+        if (r->state == MEMBER_DEAD && r->weight > 0 && !membership_port_was_closed(c->members, &r->id))
+            return cluster_now(c) - c->members_us < 2 * c->options.alone_us;
+    return false;
+}
+
 static void drain_decide(struct cluster *c)
 {
     if (!c->draining || c->left)
         return;
     /* Without a majority of the voters, this node serves nothing, and no other node can take its granules.
      * So waiting is useless. But a donor may just have been frozen, and its recipients still wait for it. */
-    if (!c->learned || membership_live(c->members) == 1 ||
+    if (!c->learned || (membership_live(c->members) == 1 && !may_be_cut_off(c)) ||
         (leases_lost_quorum(c) && !(standbys_exist(c) && cluster_pulled_from(c) > 0)) ||
         (!holds_something(c) && !claims_are_open(c) && !leases_need_us(c) &&
          (c->hooks.may_leave == NULL || c->hooks.may_leave(c->hooks.owner))))

@@ -6,6 +6,7 @@ def play(s):
     with s.cut([1]):
         s.until_logged(1, "member_failed")
         s.nodes.stop(1)
-        s.until(lambda: s.nodes.running() == [2], look=0.1)
+        with s.within(6):
+            s.until(lambda: s.nodes.running() == [2], look=0.1)
     assert "cluster_majority_lost" in s.log_of(1)
     assert s.nodes.exits == [(1, 0, True)]
