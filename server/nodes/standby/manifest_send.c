@@ -65,7 +65,7 @@ static bool revise_entry(struct standby *s, unsigned g, struct manifest_entry b,
     return true;
 }
 
-/* `news` has no entries if nothing has changed. So `opened` and `is_source_stale` may change only before new
+/* `news` has no entries if nothing has changed. So `opened` and `sources` may change only before new
  * routes, or together with the manifest. */
 static void revise(struct server *server, const struct manifest_news *news)
 {
