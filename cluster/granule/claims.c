@@ -510,7 +510,7 @@ bool cluster_is_stranded(const struct cluster *c)
     return !cluster_has_quorum(c) && holds_something(c);
 }
 
-/* For a node that is alone. Its wait is short, because Docker kills a container 10 s after SIGTERM. */
+/* For a node that is alone. Its wait is short, because by default Docker allows 10 s for a stop. */
 static bool may_be_cut_off(const struct cluster *c)
 {
     FOR_EACH_MEMBER (r, c->members)

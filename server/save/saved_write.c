@@ -540,6 +540,8 @@ bool saved_write(struct server *server)
                   "path=%s reason=\"%s\"", path, w.why);
     else
         has_failed = !log_saved(&w, path, began);
+    if (w.kept != NULL)
+        handover_set_unsaved_aside(server, w.kept);
     free(w.kept);
     saved_release(server);
     return !has_failed;

@@ -34,6 +34,7 @@
 #include "server/core/hooks.h"
 #include "server/nodes/control/routes.h"
 
+struct cluster_kept;
 struct handover;
 struct command;
 
@@ -76,6 +77,9 @@ void handover_tick(struct worker *worker);
 /* Called before the first routes: there are items from a save-file. `items_id` has a number for each granule
  * that identifies them (see cluster_state), or 0 if they must be dropped. */
 void handover_recall(struct server *server, const uint32_t *items_id, unsigned granules);
+/* Called after control_stop(). The save-file lacks the granules that this node has lost but not swept yet.
+ * Their kept items are set aside, as in a sweep. */
+void handover_set_unsaved_aside(struct server *server, const struct cluster_kept *saved);
 
 /* ---- for the control thread, around routes_publish() ---- */
 

@@ -1,5 +1,5 @@
 /* handover_sweep.c - drops the items of granules that other nodes serve now. If a kept item may be the last
- * copy, it is written to a file first. Only the control thread runs this. */
+ * copy, it is written to a file first. Only the control thread runs this, until it has stopped. */
 #include <string.h>
 
 #include "cluster/slot.h"
@@ -64,6 +64,19 @@ static void set_swept_aside(struct server *server)
         h->is_set_aside[g] |= keys.granules[g];
     }
     h->aside = aside_begin(control_losses(server), &keys);
+}
+
+void handover_set_unsaved_aside(struct server *server, const struct cluster_kept *saved)
+{
+    struct handover *h = server->handover;
+    bool some = false;
+
+    for (unsigned g = 0; atomic_load(&server->routes) != NULL && g < h->granules; g++) {
+        h->swept[g] = h->closed[g] || (h->leftovers[g] && saved->granule[g].items.number == 0);
+        some |= must_set_aside(server, g);
+    }
+    if (some)
+        set_swept_aside(server);
 }
 
 /* ---- dropping items ---- */
