@@ -14,7 +14,7 @@ def play(s):
     with s.cut([3]):
         s.nodes.stop(3)
         s.until_agreed(1, 2)
-        sleep((s.weather.plan.seed + 9) % 10 / 2)
+        sleep(s.weather.plan.seed % 25 / 5)
     s.until(lambda: 3 not in s.nodes.running())
     s.until_stopped(3, code=0 if s.logged("items_saved", 3) else KEPT_LOST)
 
