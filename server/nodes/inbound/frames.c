@@ -234,6 +234,27 @@ static bool waits_elsewhere(const struct session *s)
     return f != NULL && ((f->row->flags & CMD_BLOCKING) || (f->ask->waits_there && f->ask->call->yields));
 }
 
+/* Handles a FORGET. It may be meant to end a wait for a fill, although the request has been passed on since.
+ * Withdrawing it then would leave its outcome unknown. If the asking node has given the request up, it
+ * answers the next PARKED with another FORGET. */
+static void end_wait(struct worker *w, struct conn *c)
+{
+    struct session *s = &c->session;
+    bool has_offered_to_yield = request_of(c)->has_offered_to_yield;
+
+    request_of(c)->has_offered_to_yield = false;
+    if (waits_elsewhere(s))
+        s->outcome = PARK_TIMED_OUT; /* also if it does not wait there yet */
+    if (session_yields(s) || waits_elsewhere(s)) {
+        conn_wake_later(c, PARK_TIMED_OUT);
+    } else if (has_offered_to_yield && s->parked == PARK_CALL) {
+        s->outcome = PARK_TIMED_OUT;
+        inbound_request_waits(c, 0);
+    } else if (!inbound_is_served(w, s)) {
+        inbound_withdraw(c);
+    }
+}
+
 /* Handles one frame from another node. Requests are only added to the batch here, and executed together. */
 static enum took take_frame(struct worker *w, struct inbound *inbound, const struct peer_header *header,
                             struct slice body)
@@ -255,14 +276,8 @@ static enum took take_frame(struct worker *w, struct inbound *inbound, const str
         if (header->id == PEER_NO_CALL && header->epoch != 0 && inbound->link->session.got_lease)
             herd_lessees_gone(w->server, (struct lessee_route){.connection = &inbound->link->session,
                                                                .client = header->epoch});
-        if ((request = inbound_find(inbound, header->id)) == NULL)
-            return TOOK_OTHER;
-        if (waits_elsewhere(&request->session))
-            request->session.outcome = PARK_TIMED_OUT; /* also if it does not wait there yet */
-        if (session_yields(&request->session) || waits_elsewhere(&request->session))
-            conn_wake_later(request, PARK_TIMED_OUT);
-        else if (!inbound_is_served(w, &request->session))
-            inbound_withdraw(request);
+        if ((request = inbound_find(inbound, header->id)) != NULL)
+            end_wait(w, request);
         return TOOK_OTHER;
     case PEER_FEED: /* the link ends for this worker, and goes on in the standby's thread */
         standby_adopt(inbound->link, &inbound->handshake, body);
@@ -476,8 +491,9 @@ static void tell_if_here(struct worker *w, struct conn *c)
     struct remote_request *remote = request_of(c);
     bool is_here = c->session.parked != PARK_CALL && !relays_reads(c) && !inbound_is_delayed(c);
 
-    if (is_here && !remote->waits_here)
-        inbound_put_parked(&w->out, w, remote->asked.header.id, max_wait_for(w, &c->session));
+    /* After its key has arrived, it may go on to wait for a fill. The asking node can end that wait. */
+    if (is_here && (!remote->waits_here || (session_yields(&c->session) && !remote->has_offered_to_yield)))
+        inbound_put_parked(&w->out, c, max_wait_for(w, &c->session));
     remote->waits_here = is_here;
 }
 
@@ -631,7 +647,7 @@ static unsigned execute(struct worker *w, struct inbound *inbound, struct dispat
 static void replace_answers(struct worker *w, struct inbound *inbound, unsigned done, size_t mark,
                             size_t pins)
 {
-    const struct conn *waits;
+    struct conn *waits;
 
     out_cut(&w->out, mark, pins);
     for (unsigned i = 0; i < done; i++) {
@@ -642,7 +658,7 @@ static void replace_answers(struct worker *w, struct inbound *inbound, unsigned 
         if ((waits = inbound_find(inbound, id)) == NULL)
             inbound_put_status(&w->out, w, &w->batch->asked[i].header, PEER_LOST);
         else if (waits->session.parked != PARK_CALL)
-            inbound_put_parked(&w->out, w, id, max_wait_for(w, &waits->session));
+            inbound_put_parked(&w->out, waits, max_wait_for(w, &waits->session));
     }
 }
 

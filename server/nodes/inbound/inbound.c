@@ -162,17 +162,20 @@ static void put_frame(struct out *out, const struct peer_header *h, const void *
     out_commit(out, end + len);
 }
 
-void inbound_put_parked(struct out *out, const struct worker *w, uint32_t id, uint32_t ms)
+void inbound_put_parked(struct out *out, struct conn *c, uint32_t ms)
 {
-    struct peer_header h = {.kind = PEER_PARKED, .id = id, .time_ms = ms, .epoch = inbound_epoch(w)};
+    struct remote_request *remote = request_of(c);
+    struct peer_header h = {
+        .kind = PEER_PARKED, .id = remote->asked.header.id, .time_ms = ms, .epoch = inbound_epoch(c->worker)};
 
+    remote->has_offered_to_yield |= ms != PEER_FOR_EVER && (ms & PEER_PARKED_YIELDS);
     put_frame(out, &h, NULL, 0);
 }
 
 void inbound_request_waits(struct conn *c, uint32_t ms)
 {
     if (c->session.parked == PARK_CALL || (c->session.parked == PARK_WAITING && !request_of(c)->waits_here))
-        inbound_put_parked(inbound_answers(c->inbound->link), c->worker, request_of(c)->asked.header.id, ms);
+        inbound_put_parked(inbound_answers(c->inbound->link), c, ms);
 }
 
 /* Returns true if this node could execute most requests at once now; see stages_run_here(). */

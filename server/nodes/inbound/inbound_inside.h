@@ -45,6 +45,7 @@ struct remote_request {
     struct asked asked;
     bool answered;
     bool waits_here; /* the asking node knows that the request waits at this node, not at a third one */
+    bool has_offered_to_yield; /* PEER_PARKED_YIELDS was sent since the last FORGET */
     /* Waiting requests of the same client for the same key form a line. Only the first one has been
      * executed so far; the others wait for their turn. */
     uint64_t line; /* 0: the request has no client or no key, so it stands in no line */
@@ -84,7 +85,7 @@ void inbound_enlist(struct inbound *inbound, struct conn *request, uint64_t line
 /* Returns the buffer for answers that the link sends after the turn. */
 struct out *inbound_answers(struct conn *link);
 uint64_t inbound_epoch(const struct worker *w);
-void inbound_put_parked(struct out *out, const struct worker *w, uint32_t id, uint32_t ms);
+void inbound_put_parked(struct out *out, struct conn *request, uint32_t ms);
 /* Writes an answer without a reply. The status says why there is none. */
 void inbound_put_status(struct out *out, const struct worker *w, const struct peer_header *asked,
                         enum peer_status status);
