@@ -234,25 +234,42 @@ static bool waits_elsewhere(const struct session *s)
     return f != NULL && ((f->row->flags & CMD_BLOCKING) || (f->ask->waits_there && f->ask->call->yields));
 }
 
-/* Handles a FORGET. It may be meant to end a wait for a fill, although the request has been passed on since.
- * Withdrawing it then would leave its outcome unknown. If the asking node has given the request up, it
- * answers the next PARKED with another FORGET. */
+/* Handles a FORGET. If the request was passed on, only the next node knows whether it has been executed, so
+ * the answer waits for that node. A second FORGET means that nobody needs the answer. */
 static void end_wait(struct worker *w, struct conn *c)
 {
     struct session *s = &c->session;
-    bool has_offered_to_yield = request_of(c)->has_offered_to_yield;
 
-    request_of(c)->has_offered_to_yield = false;
     if (waits_elsewhere(s))
         s->outcome = PARK_TIMED_OUT; /* also if it does not wait there yet */
     if (session_yields(s) || waits_elsewhere(s)) {
         conn_wake_later(c, PARK_TIMED_OUT);
-    } else if (has_offered_to_yield && s->parked == PARK_CALL) {
+    } else if (s->parked == PARK_CALL && s->gather == NULL && queue_first(s) != NULL &&
+               !request_of(c)->is_recalled) {
+        request_of(c)->is_recalled = true;
         s->outcome = PARK_TIMED_OUT;
-        inbound_request_waits(c, 0);
+        conn_wake_later(c, PARK_TIMED_OUT);
     } else if (!inbound_is_served(w, s)) {
         inbound_withdraw(c);
     }
+}
+
+/* Passes the FORGET on. Returns true, and answers, if the call has ended without a reply. The request must
+ * then not be tried again, because the asking node may have given it up. */
+static bool recall(struct conn *c)
+{
+    const struct forward *f = queue_first(&c->session);
+
+    if (f == NULL || f->ask->state == ASK_ANSWERED || f->ask->end == CALL_TOO_LONG)
+        return false;
+    if (f->ask->state == ASK_SENT) {
+        call_hurry(f->ask->call);
+        return false;
+    }
+    inbound_put_status(inbound_answers(c->inbound->link), c->worker, &request_of(c)->asked.header,
+                       f->ask->lost || ask_is_lost(f->ask) ? PEER_LOST : PEER_OVERLOADED);
+    request_of(c)->answered = true;
+    return true;
 }
 
 /* Handles one frame from another node. Requests are only added to the batch here, and executed together. */
@@ -492,9 +509,10 @@ static void tell_if_here(struct worker *w, struct conn *c)
     bool is_here = c->session.parked != PARK_CALL && !relays_reads(c) && !inbound_is_delayed(c);
 
     /* After its key has arrived, it may go on to wait for a fill. The asking node can end that wait. */
-    if (is_here && (!remote->waits_here || (session_yields(&c->session) && !remote->has_offered_to_yield)))
+    if (is_here && (!remote->waits_here || (session_yields(&c->session) && !remote->yields)))
         inbound_put_parked(&w->out, c, max_wait_for(w, &c->session));
     remote->waits_here = is_here;
+    remote->yields = session_yields(&c->session);
 }
 
 /* The request has to wait, so it keeps the session that has executed it, and a copy of its frame. Returns
@@ -741,6 +759,8 @@ static enum dispatch_status serve_again(struct worker *w, struct conn *c, struct
 
     CHECK(peer_cut(in->data, in->len, &header, &body) == PEER_FRAME);
     b->len = b->words_len = 0;
+    if (remote->is_recalled && recall(c))
+        return DISPATCH_CLOSE;
     if (take(w, b, &header, body) != TOOK_REQUEST || !inbound_needs_spare(inbound))
         return DISPATCH_CLOSE;
     b->entries[0].begin = 0;

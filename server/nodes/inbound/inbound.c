@@ -168,7 +168,6 @@ void inbound_put_parked(struct out *out, struct conn *c, uint32_t ms)
     struct peer_header h = {
         .kind = PEER_PARKED, .id = remote->asked.header.id, .time_ms = ms, .epoch = inbound_epoch(c->worker)};
 
-    remote->has_offered_to_yield |= ms != PEER_FOR_EVER && (ms & PEER_PARKED_YIELDS);
     put_frame(out, &h, NULL, 0);
 }
 

@@ -44,8 +44,9 @@ struct remote_request {
     struct conn conn; /* must be the first member, because conn_close() frees it */
     struct asked asked;
     bool answered;
-    bool waits_here; /* the asking node knows that the request waits at this node, not at a third one */
-    bool has_offered_to_yield; /* PEER_PARKED_YIELDS was sent since the last FORGET */
+    bool waits_here;  /* the asking node knows that the request waits at this node, not at a third one */
+    bool yields;      /* it also knows that it may end this wait; see PEER_PARKED_YIELDS */
+    bool is_recalled; /* a FORGET has arrived after the request was passed on */
     /* Waiting requests of the same client for the same key form a line. Only the first one has been
      * executed so far; the others wait for their turn. */
     uint64_t line; /* 0: the request has no client or no key, so it stands in no line */
