@@ -234,8 +234,17 @@ static bool waits_elsewhere(const struct session *s)
     return f != NULL && ((f->row->flags & CMD_BLOCKING) || (f->ask->waits_there && f->ask->call->yields));
 }
 
+/* Returns true if the request was passed on as a whole, and no FORGET has followed it yet. */
+static bool may_recall(struct conn *c)
+{
+    const struct forward *f = queue_first(&c->session);
+
+    return f != NULL && c->session.parked == PARK_CALL && c->session.gather == NULL &&
+           !request_of(c)->is_recalled && !(f->ask->state == ASK_SENT && f->ask->call->hurried);
+}
+
 /* Handles a FORGET. If the request was passed on, only the next node knows whether it has been executed, so
- * the answer waits for that node. A second FORGET means that nobody needs the answer. */
+ * the answer waits for that node. A second FORGET ends that wait, too. */
 static void end_wait(struct worker *w, struct conn *c)
 {
     struct session *s = &c->session;
@@ -244,8 +253,7 @@ static void end_wait(struct worker *w, struct conn *c)
         s->outcome = PARK_TIMED_OUT; /* also if it does not wait there yet */
     if (session_yields(s) || waits_elsewhere(s)) {
         conn_wake_later(c, PARK_TIMED_OUT);
-    } else if (s->parked == PARK_CALL && s->gather == NULL && queue_first(s) != NULL &&
-               !request_of(c)->is_recalled) {
+    } else if (may_recall(c)) {
         request_of(c)->is_recalled = true;
         s->outcome = PARK_TIMED_OUT;
         conn_wake_later(c, PARK_TIMED_OUT);
@@ -259,15 +267,18 @@ static void end_wait(struct worker *w, struct conn *c)
 static bool recall(struct conn *c)
 {
     const struct forward *f = queue_first(&c->session);
+    enum call_end end;
 
-    if (f == NULL || f->ask->state == ASK_ANSWERED || f->ask->end == CALL_TOO_LONG)
+    if (f == NULL)
         return false;
     if (f->ask->state == ASK_SENT) {
         call_hurry(f->ask->call);
         return false;
     }
+    if ((end = queue_end_of(f)) == CALL_ANSWERED || end == CALL_TOO_LONG)
+        return false;
     inbound_put_status(inbound_answers(c->inbound->link), c->worker, &request_of(c)->asked.header,
-                       f->ask->lost || ask_is_lost(f->ask) ? PEER_LOST : PEER_OVERLOADED);
+                       f->ask->lost || end == CALL_LOST ? PEER_LOST : PEER_OVERLOADED);
     request_of(c)->answered = true;
     return true;
 }

@@ -379,7 +379,7 @@ static bool stays_unsent(const struct exec *x, const struct forward *f, const st
 }
 
 /* A write whose wait for a fill has timed out still has to be executed. If it now waits for something else,
- * withdrawing it gains nothing, and its outcome is unknown if the other node has passed it on. */
+ * withdrawing it gains nothing, and its outcome may be unknown if the other node has passed it on. */
 static bool must_end_wait_there(const struct exec *x, const struct forward *f, const struct entry *e)
 {
     bool is_plain_write = (flags_of(e) & CMD_WRITE) && !(e->command->flags & CMD_BLOCKING);

@@ -118,8 +118,8 @@ static void follow_keys(struct links *links)
 }
 
 /* Closes the ending links that have received all answers. The calls whose frames were held back use the
- * next link. Waiting requests are not taken back at once, because the outcome is unknown if the other node
- * has passed one on. */
+ * next link. Waiting requests are not taken back at once, because the outcome may be unknown if the other
+ * node has passed one on. */
 static void end_idle(struct links *links)
 {
     instant now = links->worker->steady;
