@@ -36,7 +36,7 @@ struct ask {
     uint16_t tries;   /* how often it has failed */
     bool repeats;     /* it may be executed twice */
     bool lost;        /* a node may have executed it, although no reply has arrived */
-    bool cut_off;     /* the other node has not executed it, and has added PEER_CUT_OFF */
+    bool cut_off;     /* it was handed back with PEER_CUT_OFF, or while slots have long had no holder */
     bool waits_there; /* it has to wait at the other node, perhaps for a long time */
     bool hurried;     /* this node has asked the other one not to wait any longer */
     bool through;     /* it was sent by a detour (link/detour.h) */

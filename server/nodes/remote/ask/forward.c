@@ -409,6 +409,9 @@ static bool send_or_pause(struct exec *x, struct forward *f, const struct entry 
     uint16_t node = plan->node;
     instant end = {0};
 
+    /* The joint node hands a request back if it takes this node for the holder of all its keys. It cannot
+     * know that this node lacks a lease for some of them. */
+    a->cut_off |= !f->of_one_key && a->end == CALL_NOT_MINE && routes_are_long_unserved(x->worker);
     if (node != ROUTE_NOBODY && x->asked == NULL && !is_transaction(e))
         node = detour_to(x->worker, node, a->tries);
     if (is_given_up(x, f, e, key, plan->node, &end) || would_lose_guard(x, node))
