@@ -25,7 +25,7 @@ static inline enum protect_verdict reads_missed(struct exec *x, const struct key
         x->session->parked = PARK_ASKING;
         return PROTECT_PARKED;
     }
-    return protect_missed(x, key, edit);
+    return protect_missed(x, key, edit, true);
 }
 
 /* Call this when a read found a value with peek->herded. Returns true if the client should get a miss

@@ -155,14 +155,6 @@ static uint32_t note_took(struct exec *x, const struct known *k, const struct fe
     return is_own ? took : (uint32_t)min_i64(v->slowest.ms, option_live(x->options, lease_max_ms));
 }
 
-static void accept_fill(struct exec *x, struct store_edit *edit, struct store_value *value,
-                        const struct herd_rule *rule, uint32_t took_ms)
-{
-    edit->announced = true;
-    if (rule->early != EARLY_OFF)
-        refresh_note_fill(x, edit, value, took_ms);
-}
-
 /* The refused value may also be a new one, which its client has not loaded. So the value in the cache has to
  * go, and those that are being loaded are old, also with a lease. */
 static void refuse(struct exec *x, struct store_edit *edit, enum load_action action, bool own)
@@ -241,11 +233,14 @@ enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, str
 
         if (k.rule != NULL && k.rule->fetches > 0)
             places_leave(x->server, by.client, &edit->key, !v.late, x->steady, took);
-        if (k.rule != NULL && accepts)
-            accept_fill(x, edit, value, k.rule, took);
-        /* The values of a herd are no changes, or else they would delete each other. */
-        if (k.rule != NULL && accepts && !is_there && !own)
-            fetching_changed(h->fetching, by.key);
+        if (k.rule != NULL && accepts) {
+            edit->announced = true;
+            if (k.rule->early != EARLY_OFF)
+                refresh_note_fill(x, edit, value, took);
+            /* The values of a herd are no changes, or else they would delete each other. */
+            if (!is_there && !own)
+                fetching_changed(h->fetching, by.key);
+        }
     }
     if (v.state == LOAD_TOLERATED && by.limited)
         store_edit_deleted(edit); /* so the value lives only briefly, see groups/age_limits.h */

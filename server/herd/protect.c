@@ -416,8 +416,8 @@ static enum protect_verdict note_stale(struct exec *x, const struct key *key)
 
 /* Decides what a read of a missing key gets: a miss, so that the client loads the value, an old value, or
  * nothing yet, because it waits. A request for several keys decides only at its end, in protect_end(). */
-static enum protect_verdict missed(struct exec *x, const struct key *key, struct store_edit *edit,
-                                   bool strings)
+enum protect_verdict protect_missed(struct exec *x, const struct key *key, struct store_edit *edit,
+                                    bool strings)
 {
     struct several_keys *several = x->several_keys;
     enum protect_verdict verdict = PROTECT_MISS;
@@ -452,18 +452,6 @@ static enum protect_verdict missed(struct exec *x, const struct key *key, struct
         return judge(x, key, &k, edit, strings, false, true);
     several->missed[several->missed_len++] = *key;
     return PROTECT_MISS;
-}
-
-enum protect_verdict protect_missed(struct exec *x, const struct key *key, struct store_edit *edit)
-{
-    return missed(x, key, edit, true);
-}
-
-enum protect_verdict protect_missed_collection(struct exec *x, const struct key *key)
-{
-    struct store_edit edit;
-
-    return missed(x, key, &edit, false);
 }
 
 bool protect_untold(struct exec *x, struct slice name, bool several, bool *has_place)

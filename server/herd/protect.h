@@ -66,11 +66,10 @@ enum protect_verdict {
     PROTECT_STALE, /* reply with the value in `edit`, which is still open, and then end the edit */
 };
 /* Call this if an ordinary read has found no value. If the key is in DATABASE_OF_NOTHING, its node does not
- * reply. Then the request may get an error without having waited. */
-enum protect_verdict protect_missed(struct exec *x, const struct key *key, struct store_edit *edit);
-/* Like protect_missed(), for a read of a collection. The result is never PROTECT_STALE, because stale
- * collections are not shown. So there is no open edit. */
-enum protect_verdict protect_missed_collection(struct exec *x, const struct key *key);
+ * reply. Then the request may get an error without having waited. `strings` is false for a read of a
+ * collection. It never gets PROTECT_STALE, because stale collections are not shown. */
+enum protect_verdict protect_missed(struct exec *x, const struct key *key, struct store_edit *edit,
+                                    bool strings);
 
 /* Returns true if the key has a rule, and a client is loading it without having asked for a lease. */
 bool protect_is_loaded(struct exec *x, const struct key *key);

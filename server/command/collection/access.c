@@ -175,6 +175,7 @@ enum access_found reading_fetch(struct exec *x, const struct key *key, enum coll
      * retries. */
     enum { TRIES = 3 };
     uint64_t misses, expired;
+    struct store_edit edit;
     enum access_found found;
     unsigned tries = 0;
 
@@ -189,7 +190,7 @@ enum access_found reading_fetch(struct exec *x, const struct key *key, enum coll
         found = reading_open(x, key, kind, r);
         if (found != ACCESS_ABSENT || (protect_fetching(x) == NULL && !protect_on(x)))
             return found;
-        switch (protect_missed_collection(x, key)) {
+        switch (protect_missed(x, key, &edit, false)) {
         case PROTECT_RETRY:
             if (++tries == TRIES)
                 return ACCESS_ABSENT;
