@@ -13,6 +13,7 @@
 #include "server/push/park.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/lend.h"
+#include "server/nodes/remote/ask/outage.h"
 
 /* How long a script waits for a key that it has not declared. If this node has a copy of the key
  * (remote/ask/near.h), it cannot return the copy meanwhile, so the other node waits until the loan is over.
@@ -98,7 +99,7 @@ static bool bring(struct bringing *b, const struct command *c, const struct requ
 {
     static const struct timespec pause = {.tv_nsec = 200 * 1000};
     struct exec *x = b->x;
-    int64_t began_ms = clock_ticks_ms();
+    instant began = clock_steady();
 
     for (unsigned round = 0; b->answers && clock_ticks_ms() < b->until_ms; round++) {
         struct search s = {.x = x, .all = true, .now = true};
@@ -115,10 +116,11 @@ static bool bring(struct bringing *b, const struct command *c, const struct requ
         if ((arrived = ask_and_await(b, s.questions)) > 1)
             b->until_ms = clock_ticks_ms() + bring_ms(x);
         if (guesses && arrived > 0)
-            read_ahead_adapt(ahead, clock_ticks_ms() - began_ms, arrived);
+            read_ahead_adapt(ahead, since(clock_steady(), began).ms, arrived);
         joint_call_back(x->worker);
         keys_each(x, c, rq, await_key, b);
     }
+    outage_note_stall(x->server, began);
     return false;
 }
 
@@ -353,7 +355,7 @@ static bool is_late_script(const struct exec *x, const struct command *c, const 
 /* Why a late script could not get an undeclared key if it began now. */
 enum blocker {
     BLOCKER_NONE,
-    BLOCKER_MOVES,  /* slots are changing their node, or soon will unless a suspect answers again */
+    BLOCKER_MOVES,  /* slots are changing their node, or may soon unless a silent node answers again */
     BLOCKER_LINK,   /* a link is being replaced, or the joint node is not known yet */
     BLOCKER_FLUSH,  /* a home takes its keys back for a flush */
     BLOCKER_RETURN, /* the keys of its hash tag are on their way home */
@@ -365,7 +367,7 @@ static enum blocker script_blocker(const struct exec *x)
 {
     const struct routes *r = x->worker->routes.routes;
 
-    if (control_has_new_suspect(x->server->control, MOVES_MS))
+    if (control_has_new_suspect(x->server->control, MOVES_MS) || outage_stall_may_repeat(x, (span){MOVES_MS}))
         return BLOCKER_MOVES;
     if (r->moving_since.ms != 0 && since(x->steady, r->moving_since).ms < MOVES_MS &&
         (r->view->moving > 0 || gives_items(x)))

@@ -130,6 +130,14 @@ void outage_note_stall(struct server *server, instant began)
     server->stall_until_ms = now.ms;
 }
 
+bool outage_stall_may_repeat(const struct exec *x, span within)
+{
+    instant ended = {x->server->stall_until_ms};
+
+    return ended.ms != 0 && since(x->steady, ended).ms < within.ms &&
+           links_probe_quiet(x->worker->links, ended);
+}
+
 /* Returns how much of `max_ms` was left when this node read the request. That is at least one half. */
 static int64_t left_after_stall(const struct exec *x, instant deadline, int64_t max_ms)
 {

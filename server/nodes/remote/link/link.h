@@ -259,6 +259,9 @@ void links_keep(struct links *links);
 /* Keeps idle links ready for requests that cannot be repeated, like PUBLISH or the questions of a script:
  * connects failed links again, and renews vague estimates of clocks. Each worker calls this regularly. */
 void links_tick(struct links *links);
+/* Probes each link to a living member on which nothing has arrived since `from`. Returns true if there is
+ * such a link. */
+bool links_probe_quiet(struct links *links, instant from);
 /* Returns true if links_turn() has something to do. */
 static inline bool links_wait(const struct links *links)
 {

@@ -302,6 +302,22 @@ void links_tick(struct links *links)
     }
 }
 
+bool links_probe_quiet(struct links *links, instant from)
+{
+    const struct view *view = links->worker->routes.routes->view;
+    bool some = false;
+
+    for (struct link *l = links->by_node; l != NULL; l = l->hh.next) {
+        uint16_t member = l->met && l->heard_ms < from.ms ? view_find(view, &l->node) : NOBODY;
+
+        if (view_lives(view, member)) {
+            ask_for_time(l, member);
+            some = true;
+        }
+    }
+    return some;
+}
+
 void links_turn(struct links *links)
 {
     struct worker *w = links->worker;

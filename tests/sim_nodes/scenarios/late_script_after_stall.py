@@ -1,0 +1,28 @@
+"""Only the path between the joint node and a home is cut, so no member is suspect. A script waits in vain for an undeclared
+key. The next one does not stop the node again and fail halfway, but begins when the home answers."""
+from machine import sleep
+from scenarios.common import outages
+
+SETUP = {"workers": 2, "preempt_max": 0.005}
+SCRIPT = "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1])"
+
+
+def play(s):
+    s.until_voting()
+    sleep(3)  # the moves of the start would also hold the script back
+    joint = s.joint_node()
+    home = joint % 3 + 1
+    (counter, other), keys = s.some_keys_of(joint, 2), s.some_keys_of(home, 4)
+    scripters, readers = ([s.client(joint) for _ in range(2)] for _ in range(2))  # one of each for both workers
+    for scripter, key in zip(scripters, keys):
+        assert scripter("EVAL", SCRIPT, 1, counter, key) == 1
+    with s.cut([joint], [home]):
+        assert "CLUSTERDOWN" in scripters[0].error("EVAL", SCRIPT, 1, counter, keys[2])
+        scripters[1].send(["EVAL", SCRIPT, 1, counter, keys[3]])
+        sleep(0.01)
+        with s.within(outages.TIMEOUT / 2):
+            assert [reader("GET", other) for reader in readers] == [None, None]
+        sleep(0.6)  # longer than a running script waits for a key
+    with s.within(1.2):  # TCP repeats a lost packet at least once a second
+        assert scripters[1].receive() == 1
+    assert s.ask(joint, "GET", counter) == "4"
