@@ -14,7 +14,7 @@ struct begun_drop {
     uint64_t by;                                  /* see group_drop.begun_by */
     instant keep, keep_if_room;
     unsigned len;
-    uint64_t names[]; /* of the notes */
+    uint64_t names[]; /* of the entries */
 };
 
 struct begun {

@@ -9,54 +9,54 @@
 #define STORE(at, v) atomic_store_explicit(&(at), (v), memory_order_relaxed)
 
 enum {
-    BUCKETS_PER_NOTE = 2,
+    BUCKETS_PER_ENTRY = 2,
     BUCKETS_MIN = 16,
-    STEP = 512, /* notes that get memory, or return it, at once. Their buckets fill a page */
-    NOTES_MAX = (1 + GROUPS_HIDDEN_FACTOR) * GROUPS_NOTED_MAX + STEP,
+    STEP = 512, /* entries that get memory, or return it, at once. Their buckets fill a page */
+    ENTRIES_MAX = (1 + GROUPS_HIDDEN_FACTOR) * GROUPS_NOTED_MAX + STEP,
 };
 
-static size_t notes_bytes(uint32_t notes)
+static size_t entries_bytes(uint32_t entries)
 {
-    return notes * sizeof(struct drop_note);
+    return entries * sizeof(struct drop_entry);
 }
 
-static size_t buckets_bytes(uint32_t notes)
+static size_t buckets_bytes(uint32_t entries)
 {
-    return (size_t)notes * BUCKETS_PER_NOTE * sizeof(uint32_t);
+    return (size_t)entries * BUCKETS_PER_ENTRY * sizeof(uint32_t);
 }
 
 bool drop_table_init(struct drop_table *t)
 {
-    t->notes = pages_map(notes_bytes(NOTES_MAX), PROT_READ);
-    t->buckets = pages_map(buckets_bytes(NOTES_MAX), PROT_READ);
+    t->entries = pages_map(entries_bytes(ENTRIES_MAX), PROT_READ);
+    t->buckets = pages_map(buckets_bytes(ENTRIES_MAX), PROT_READ);
     STORE(t->buckets_len, BUCKETS_MIN);
-    return t->notes != NULL && t->buckets != NULL;
+    return t->entries != NULL && t->buckets != NULL;
 }
 
 void drop_table_destroy(struct drop_table *t)
 {
-    pages_release(t->notes, notes_bytes(NOTES_MAX));
-    pages_release((void *)t->buckets, buckets_bytes(NOTES_MAX));
+    pages_release(t->entries, entries_bytes(ENTRIES_MAX));
+    pages_release((void *)t->buckets, buckets_bytes(ENTRIES_MAX));
 }
 
 uint64_t drop_table_bytes(const struct drop_table *t)
 {
-    return notes_bytes(LOAD(t->backed)) + buckets_bytes(LOAD(t->backed));
+    return entries_bytes(LOAD(t->backed)) + buckets_bytes(LOAD(t->backed));
 }
 
-static uint32_t backing_for(uint32_t notes)
+static uint32_t backing_for(uint32_t entries)
 {
-    return (notes / STEP + 1) * STEP;
+    return (entries / STEP + 1) * STEP;
 }
 
 bool drop_table_reserve(struct drop_table *t, uint32_t more)
 {
     uint32_t wanted = backing_for(LOAD(t->len) + more);
 
-    CHECK(wanted <= NOTES_MAX);
+    CHECK(wanted <= ENTRIES_MAX);
     if (wanted <= LOAD(t->backed))
         return true;
-    if (!pages_open(t->notes, 0, notes_bytes(wanted)) ||
+    if (!pages_open(t->entries, 0, entries_bytes(wanted)) ||
         !pages_open((void *)t->buckets, 0, buckets_bytes(wanted)))
         return false;
     STORE(t->backed, wanted);
@@ -70,7 +70,7 @@ static void trim(struct drop_table *t)
 
     if (backed < wanted + 4 * STEP)
         return;
-    pages_shrunk(t->notes, notes_bytes(backed), notes_bytes(wanted));
+    pages_shrunk(t->entries, entries_bytes(backed), entries_bytes(wanted));
     pages_shrunk((void *)t->buckets, buckets_bytes(backed), buckets_bytes(wanted));
     STORE(t->backed, wanted);
 }
@@ -86,37 +86,37 @@ static _Atomic uint32_t *bucket_of(const struct drop_table *t, uint64_t name)
     return &t->buckets[at < len ? at : at & (mask >> 1)];
 }
 
-struct drop_note *drop_table_find(const struct drop_table *t, uint64_t name)
+struct drop_entry *drop_table_find(const struct drop_table *t, uint64_t name)
 {
     uint32_t at = LOAD(*bucket_of(t, name));
 
     /* While the table changes, a chain may be a cycle. */
-    for (uint32_t left = LOAD(t->len); at != 0 && left > 0; left--, at = LOAD(t->notes[at].next)) {
-        if (LOAD(t->notes[at].name) == name)
-            return &t->notes[at];
+    for (uint32_t left = LOAD(t->len); at != 0 && left > 0; left--, at = LOAD(t->entries[at].next)) {
+        if (LOAD(t->entries[at].name) == name)
+            return &t->entries[at];
     }
     return NULL;
 }
 
 static void chain(struct drop_table *t, uint32_t at)
 {
-    _Atomic uint32_t *bucket = bucket_of(t, LOAD(t->notes[at].name));
+    _Atomic uint32_t *bucket = bucket_of(t, LOAD(t->entries[at].name));
 
-    STORE(t->notes[at].next, LOAD(*bucket));
+    STORE(t->entries[at].next, LOAD(*bucket));
     STORE(*bucket, at);
 }
 
-/* Returns the place that refers to the note. */
+/* Returns the place that refers to the entry. */
 static _Atomic uint32_t *link_to(struct drop_table *t, uint32_t at)
 {
-    _Atomic uint32_t *link = bucket_of(t, LOAD(t->notes[at].name));
+    _Atomic uint32_t *link = bucket_of(t, LOAD(t->entries[at].name));
 
     while (LOAD(*link) != at)
-        link = &t->notes[LOAD(*link)].next;
+        link = &t->entries[LOAD(*link)].next;
     return link;
 }
 
-/* Sets the number of buckets, which affects only the notes of one bucket. */
+/* Sets the number of buckets, which affects only the entries of one bucket. */
 static void rehash(struct drop_table *t, uint32_t buckets_len, uint32_t bucket)
 {
     uint32_t at = LOAD(t->buckets[bucket]);
@@ -124,14 +124,14 @@ static void rehash(struct drop_table *t, uint32_t buckets_len, uint32_t bucket)
     STORE(t->buckets[bucket], 0);
     STORE(t->buckets_len, buckets_len);
     for (uint32_t next; at != 0; at = next) {
-        next = LOAD(t->notes[at].next);
+        next = LOAD(t->entries[at].next);
         chain(t, at);
     }
 }
 
 static void resize(struct drop_table *t)
 {
-    uint32_t wanted = LOAD(t->len) * BUCKETS_PER_NOTE, len = LOAD(t->buckets_len);
+    uint32_t wanted = LOAD(t->len) * BUCKETS_PER_ENTRY, len = LOAD(t->buckets_len);
 
     for (; len < wanted; len++)
         rehash(t, len + 1, len & (UINT32_MAX >> __builtin_clz(len) >> 1));
@@ -162,7 +162,7 @@ static void copy_length(struct drop_length *to, const struct drop_length *from)
 {
     STORE(to->len, LOAD(from->len));
     STORE(to->last_bytes, LOAD(from->last_bytes));
-    to->notes = from->notes;
+    to->entries = from->entries;
 }
 
 static void add_length(struct drop_table *t, uint32_t len, uint8_t last_byte)
@@ -177,7 +177,7 @@ static void add_length(struct drop_table *t, uint32_t len, uint8_t last_byte)
         copy_length(l, &(struct drop_length){.len = len});
         STORE(t->lengths_len, count + 1);
     }
-    l->notes++;
+    l->entries++;
     STORE(l->last_bytes, LOAD(l->last_bytes) | UINT64_C(1) << last_byte % 64);
 }
 
@@ -186,26 +186,26 @@ static void remove_length(struct drop_table *t, uint32_t len)
     struct drop_length *l = &t->lengths[place_of_length(t, len)];
     uint32_t count = LOAD(t->lengths_len);
 
-    if (--l->notes > 0)
+    if (--l->entries > 0)
         return;
     for (; l + 1 < &t->lengths[count]; l++)
         copy_length(l, l + 1);
     STORE(t->lengths_len, count - 1);
 }
 
-/* ---- notes ---- */
+/* ---- entries ---- */
 
-/* Sets the references of the two neighbours of a note. */
-static void link_neighbours(struct drop_table *t, const struct drop_note *n, uint32_t newer, uint32_t older)
+/* Sets the references of the two neighbours of an entry. */
+static void link_neighbours(struct drop_table *t, const struct drop_entry *e, uint32_t newer, uint32_t older)
 {
-    struct drop_list *list = &t->lists[n->is_hidden];
+    struct drop_list *list = &t->lists[e->is_hidden];
 
-    *(n->older != 0 ? &t->notes[n->older].newer : &list->oldest) = newer;
-    *(n->newer != 0 ? &t->notes[n->newer].older : &list->newest) = older;
+    *(e->older != 0 ? &t->entries[e->older].newer : &list->oldest) = newer;
+    *(e->newer != 0 ? &t->entries[e->newer].older : &list->newest) = older;
 }
 
 /* Copies all that readers may be looking at, field by field. */
-static void copy_note(struct drop_note *to, const struct drop_note *from)
+static void copy_entry(struct drop_entry *to, const struct drop_entry *from)
 {
     STORE(to->name, LOAD(from->name));
     STORE(to->number, LOAD(from->number));
@@ -221,13 +221,13 @@ static void copy_note(struct drop_note *to, const struct drop_note *from)
     to->keep_if_room_s = from->keep_if_room_s;
 }
 
-static struct drop_note *add(struct drop_table *t, struct drop_key key, uint8_t last_byte, bool is_hidden)
+static struct drop_entry *add(struct drop_table *t, struct drop_key key, uint8_t last_byte, bool is_hidden)
 {
     uint32_t at = LOAD(t->len) + 1;
 
     CHECK(at < LOAD(t->backed));
-    copy_note(&t->notes[at],
-              &(struct drop_note){.name = key.name, .len = key.len & DROP_KEY_TAG, .is_hidden = is_hidden});
+    copy_entry(&t->entries[at],
+               &(struct drop_entry){.name = key.name, .len = key.len & DROP_KEY_TAG, .is_hidden = is_hidden});
     STORE(t->len, at);
     t->lists[is_hidden].len++;
     chain(t, at);
@@ -236,53 +236,53 @@ static struct drop_note *add(struct drop_table *t, struct drop_key key, uint8_t 
         add_length(t, key.len, last_byte);
     else
         STORE(t->tags, LOAD(t->tags) + 1);
-    return &t->notes[at];
+    return &t->entries[at];
 }
 
-struct drop_note *drop_table_touch(struct drop_table *t, struct drop_key key, uint8_t last_byte,
-                                   bool is_hidden)
+struct drop_entry *drop_table_touch(struct drop_table *t, struct drop_key key, uint8_t last_byte,
+                                    bool is_hidden)
 {
-    struct drop_note *n = drop_table_find(t, key.name);
+    struct drop_entry *e = drop_table_find(t, key.name);
 
-    if (n != NULL)
-        link_neighbours(t, n, n->newer, n->older);
+    if (e != NULL)
+        link_neighbours(t, e, e->newer, e->older);
     else
-        n = add(t, key, last_byte, is_hidden);
-    n->older = t->lists[n->is_hidden].newest;
-    n->newer = 0;
-    link_neighbours(t, n, (uint32_t)(n - t->notes), (uint32_t)(n - t->notes));
-    return n;
+        e = add(t, key, last_byte, is_hidden);
+    e->older = t->lists[e->is_hidden].newest;
+    e->newer = 0;
+    link_neighbours(t, e, (uint32_t)(e - t->entries), (uint32_t)(e - t->entries));
+    return e;
 }
 
-struct drop_note *drop_table_oldest(const struct drop_table *t, bool is_hidden)
+struct drop_entry *drop_table_oldest(const struct drop_table *t, bool is_hidden)
 {
     uint32_t at = t->lists[is_hidden].oldest;
 
-    return at != 0 ? &t->notes[at] : NULL;
+    return at != 0 ? &t->entries[at] : NULL;
 }
 
-struct drop_note *drop_table_newer(const struct drop_table *t, const struct drop_note *n)
+struct drop_entry *drop_table_newer(const struct drop_table *t, const struct drop_entry *e)
 {
-    return n->newer != 0 ? &t->notes[n->newer] : NULL;
+    return e->newer != 0 ? &t->entries[e->newer] : NULL;
 }
 
-/* The last note fills the gap, so that the memory behind it can be returned. */
-struct drop_note *drop_table_remove(struct drop_table *t, struct drop_note *n)
+/* The last entry fills the gap, so that the memory behind it can be returned. */
+struct drop_entry *drop_table_remove(struct drop_table *t, struct drop_entry *e)
 {
-    uint32_t at = (uint32_t)(n - t->notes), last = LOAD(t->len);
-    struct drop_note *newer = n->newer == last ? n : drop_table_newer(t, n);
+    uint32_t at = (uint32_t)(e - t->entries), last = LOAD(t->len);
+    struct drop_entry *newer = e->newer == last ? e : drop_table_newer(t, e);
 
-    STORE(*link_to(t, at), LOAD(n->next));
-    link_neighbours(t, n, n->newer, n->older);
-    t->lists[n->is_hidden].len--;
-    if (n->len != DROP_KEY_TAG)
-        remove_length(t, n->len);
+    STORE(*link_to(t, at), LOAD(e->next));
+    link_neighbours(t, e, e->newer, e->older);
+    t->lists[e->is_hidden].len--;
+    if (e->len != DROP_KEY_TAG)
+        remove_length(t, e->len);
     else
         STORE(t->tags, LOAD(t->tags) - 1);
     if (at != last) {
-        copy_note(n, &t->notes[last]);
+        copy_entry(e, &t->entries[last]);
         STORE(*link_to(t, last), at);
-        link_neighbours(t, n, at, at);
+        link_neighbours(t, e, at, at);
     }
     STORE(t->len, last - 1);
     resize(t);
@@ -297,19 +297,19 @@ void drop_table_check(const struct drop_table *t)
     for (const struct drop_list *list = t->lists; list < t->lists + 2; list++) {
         uint32_t len = 0, older = 0;
 
-        for (uint32_t at = list->oldest; at != 0; older = at, at = t->notes[at].newer, len++) {
-            const struct drop_note *n = &t->notes[at];
+        for (uint32_t at = list->oldest; at != 0; older = at, at = t->entries[at].newer, len++) {
+            const struct drop_entry *e = &t->entries[at];
 
-            CHECK(n->older == older && drop_table_find(t, LOAD(n->name)) == n);
-            CHECK(older == 0 || LOAD(t->notes[older].number) <= LOAD(n->number));
-            CHECK(n->len == DROP_KEY_TAG || drop_table_has_length(t, n->len));
-            prefixes += n->len != DROP_KEY_TAG;
+            CHECK(e->older == older && drop_table_find(t, LOAD(e->name)) == e);
+            CHECK(older == 0 || LOAD(t->entries[older].number) <= LOAD(e->number));
+            CHECK(e->len == DROP_KEY_TAG || drop_table_has_length(t, e->len));
+            prefixes += e->len != DROP_KEY_TAG;
         }
         CHECK(len == list->len && older == list->newest);
     }
     CHECK(t->lists[false].len + t->lists[true].len == LOAD(t->len));
     CHECK(prefixes + LOAD(t->tags) == LOAD(t->len));
     for (uint32_t i = 0; i < LOAD(t->lengths_len); i++)
-        prefixes -= t->lengths[i].notes;
+        prefixes -= t->lengths[i].entries;
     CHECK(prefixes == 0);
 }

@@ -1,6 +1,6 @@
 /* groups.c - notes drops of groups, and finds the last drop that concerns an item; see groups.h.
  *
- * The version works as a seqlock for the table of notes. A reader that meets a change takes the lock, so it
+ * The version works as a seqlock for the table of entries. A reader that meets a change takes the lock, so it
  * never spins while the writer is not running. */
 #include "server/groups/groups.h"
 
@@ -33,7 +33,7 @@ struct groups {
     _Atomic bool wants_room;      /* written under the lock */
     _Atomic uint32_t limit;       /* see groups_limit(). Written under the lock */
     struct begun begun;
-    /* The note at which the search of groups_forget() continues. If its group was dropped again, the number
+    /* The entry at which the search of groups_forget() continues. If its group was dropped again, the number
      * differs, and the cursor is ignored. */
     struct cursor {
         uint64_t name, number;
@@ -75,7 +75,7 @@ void groups_free(struct groups **groups)
 
 void groups_set_memory(struct groups *g, uint64_t bytes)
 {
-    uint64_t limit = bytes / GROUPS_MEMORY_PER_NOTE;
+    uint64_t limit = bytes / GROUPS_MEMORY_PER_ENTRY;
     LOCKED(&g->lock);
 
     g->limit = limit < GROUPS_PER_DROP_MAX ? GROUPS_PER_DROP_MAX
@@ -119,19 +119,19 @@ struct fate {
 
 static void look_at(const struct groups *g, uint64_t name, struct fate *fate)
 {
-    const struct drop_note *n = drop_table_find(&g->table, name);
+    const struct drop_entry *e = drop_table_find(&g->table, name);
     uint64_t number, settled;
     int64_t until;
 
-    if (n == NULL)
+    if (e == NULL)
         return;
-    number = LOAD(n->number);
-    settled = LOAD(n->settled);
+    number = LOAD(e->number);
+    settled = LOAD(e->settled);
     fate->last = number > fate->last ? number : fate->last;
     fate->settled = settled > fate->settled ? settled : fate->settled;
     if (fate->since >= number)
         return;
-    until = fate->since >= LOAD(n->stale_from) ? LOAD(n->stale_until_ms) : 0;
+    until = fate->since >= LOAD(e->stale_from) ? LOAD(e->stale_until_ms) : 0;
     fate->stale_until_ms = until < fate->stale_until_ms ? until : fate->stale_until_ms;
 }
 
@@ -314,13 +314,13 @@ static bool make_room(struct groups *g, const struct group_drop *drop)
 /* Computes until when readers may get stale values of this group. If there are still stale values from an
  * earlier drop, their time does not become longer, and the values of the new drop end at the same time.
  * So no value is available for longer than requested. */
-static void keep_stale(struct drop_note *n, const struct group_drop *drop)
+static void keep_stale(struct drop_entry *e, const struct group_drop *drop)
 {
     if (drop->stale_ms == 0) {
-        STORE(n->stale_until_ms, 0);
-    } else if (drop->now.ms >= LOAD(n->stale_until_ms)) {
-        STORE(n->stale_from, LOAD(n->number));
-        STORE(n->stale_until_ms, drop->now.ms + drop->stale_ms);
+        STORE(e->stale_until_ms, 0);
+    } else if (drop->now.ms >= LOAD(e->stale_until_ms)) {
+        STORE(e->stale_from, LOAD(e->number));
+        STORE(e->stale_until_ms, drop->now.ms + drop->stale_ms);
     }
 }
 
@@ -334,19 +334,19 @@ static void keep_until(uint32_t *keep_s, instant until)
 static void note(struct groups *g, const struct group_drop *drop, unsigned i, struct begun_drop *begun)
 {
     struct slice name = drop->names[i];
-    struct drop_note *n =
+    struct drop_entry *e =
         drop_table_touch(&g->table, key_of(g, drop, i), last_byte(name.data, name.len), drop->is_hidden);
-    uint64_t settled = LOAD(n->settled);
+    uint64_t settled = LOAD(e->settled);
 
-    keep_stale(n, drop);
-    keep_until(&n->keep_s, drop->keep);
-    keep_until(&n->keep_if_room_s, drop->keep_if_room);
-    STORE(n->number, LOAD(g->last_number));
+    keep_stale(e, drop);
+    keep_until(&e->keep_s, drop->keep);
+    keep_until(&e->keep_if_room_s, drop->keep_if_room);
+    STORE(e->number, LOAD(g->last_number));
     if (begun != NULL) {
-        begun->names[i] = LOAD(n->name);
-        STORE(n->settled, (settled & DROP_NOTE_OPEN ? settled : DROP_NOTE_OPEN) + 1);
-    } else if (!(settled & DROP_NOTE_OPEN)) {
-        STORE(n->settled, LOAD(g->settled));
+        begun->names[i] = LOAD(e->name);
+        STORE(e->settled, (settled & DROP_ENTRY_OPEN ? settled : DROP_ENTRY_OPEN) + 1);
+    } else if (!(settled & DROP_ENTRY_OPEN)) {
+        STORE(e->settled, LOAD(g->settled));
     }
 }
 
@@ -370,16 +370,16 @@ uint64_t groups_drop(struct groups *g, const struct group_drop *drop)
     return LOAD(g->last_number);
 }
 
-/* Readers may use the table meanwhile, because this changes only one word of each note. */
+/* Readers may use the table meanwhile, because this changes only one word of each entry. */
 static void settle(struct groups *g, struct begun_drop *drop)
 {
     uint64_t settled = LOAD(g->settled) + 1;
 
     for (unsigned i = 0; i < drop->len; i++) {
-        struct drop_note *n = drop_table_find(&g->table, drop->names[i]);
+        struct drop_entry *e = drop_table_find(&g->table, drop->names[i]);
 
-        CHECK(n != NULL && LOAD(n->settled) > DROP_NOTE_OPEN);
-        STORE(n->settled, LOAD(n->settled) == DROP_NOTE_OPEN + 1 ? settled : LOAD(n->settled) - 1);
+        CHECK(e != NULL && LOAD(e->settled) > DROP_ENTRY_OPEN);
+        STORE(e->settled, LOAD(e->settled) == DROP_ENTRY_OPEN + 1 ? settled : LOAD(e->settled) - 1);
     }
     begun_remove(&g->begun, drop);
     atomic_store_explicit(&g->settled, settled, memory_order_release);
@@ -441,43 +441,43 @@ static void settle_overdue(struct groups *g, struct forgetting *f)
         g->begun.cursor = settle_from(g, g->begun.cursor != NULL ? g->begun.cursor : d, f);
 }
 
-/* Removes the notes that are not needed any more. Returns the one at which it has given up, or NULL. */
-static struct drop_note *forget_from(struct groups *g, struct drop_note *n, struct forgetting *f)
+/* Removes the entries that are not needed any more. Returns the one at which it has given up, or NULL. */
+static struct drop_entry *forget_from(struct groups *g, struct drop_entry *e, struct forgetting *f)
 {
     bool changes = false;
 
-    for (unsigned skipped = 0; n != NULL && f->done < FORGOTTEN_AT_ONCE && skipped < SKIPPED_MAX;) {
-        instant keep = {n->keep_s * INT64_C(1000)}, keep_if_room = {n->keep_if_room_s * INT64_C(1000)};
-        bool has_stale = f->swept.spared_until.ms != 0 && LOAD(n->stale_until_ms) >= f->swept.spared_until.ms;
-        bool is_swept = LOAD(n->number) <= f->swept.number;
+    for (unsigned skipped = 0; e != NULL && f->done < FORGOTTEN_AT_ONCE && skipped < SKIPPED_MAX;) {
+        instant keep = {e->keep_s * INT64_C(1000)}, keep_if_room = {e->keep_if_room_s * INT64_C(1000)};
+        bool has_stale = f->swept.spared_until.ms != 0 && LOAD(e->stale_until_ms) >= f->swept.spared_until.ms;
+        bool is_swept = LOAD(e->number) <= f->swept.number;
 
-        if (is_swept && !(LOAD(n->settled) & DROP_NOTE_OPEN) && !has_stale &&
+        if (is_swept && !(LOAD(e->settled) & DROP_ENTRY_OPEN) && !has_stale &&
             !must_keep(g, keep, keep_if_room, f->now)) {
             if (!changes)
                 begin_change(g);
             changes = true;
-            n = drop_table_remove(&g->table, n);
+            e = drop_table_remove(&g->table, e);
             f->done++;
         } else {
-            n = is_swept && is_kept_long(keep, keep_if_room, f->now) ? drop_table_newer(&g->table, n) : NULL;
+            e = is_swept && is_kept_long(keep, keep_if_room, f->now) ? drop_table_newer(&g->table, e) : NULL;
             skipped++;
         }
     }
     if (changes)
         end_change(g);
-    return n;
+    return e;
 }
 
-static void forget_notes(struct groups *g, bool is_hidden, struct forgetting *f)
+static void forget_entries(struct groups *g, bool is_hidden, struct forgetting *f)
 {
     struct cursor *cursor = &g->cursors[is_hidden];
-    struct drop_note *n = forget_from(g, drop_table_oldest(&g->table, is_hidden), f), *at;
+    struct drop_entry *e = forget_from(g, drop_table_oldest(&g->table, is_hidden), f), *at;
 
-    if (n == NULL || f->done >= FORGOTTEN_AT_ONCE)
+    if (e == NULL || f->done >= FORGOTTEN_AT_ONCE)
         return;
     at = drop_table_find(&g->table, cursor->name);
-    n = forget_from(g, at != NULL && LOAD(at->number) == cursor->number ? at : n, f);
-    *cursor = n != NULL ? (struct cursor){LOAD(n->name), LOAD(n->number)} : (struct cursor){0};
+    e = forget_from(g, at != NULL && LOAD(at->number) == cursor->number ? at : e, f);
+    *cursor = e != NULL ? (struct cursor){LOAD(e->name), LOAD(e->number)} : (struct cursor){0};
 }
 
 bool groups_forget(struct groups *g, struct groups_swept swept, instant now)
@@ -486,8 +486,8 @@ bool groups_forget(struct groups *g, struct groups_swept swept, instant now)
     LOCKED(&g->lock);
 
     settle_overdue(g, &f);
-    forget_notes(g, false, &f);
-    forget_notes(g, true, &f);
+    forget_entries(g, false, &f);
+    forget_entries(g, true, &f);
     return f.done >= FORGOTTEN_AT_ONCE;
 }
 
@@ -498,9 +498,9 @@ void groups_check(struct groups *g)
 
     drop_table_check(&g->table);
     for (uint32_t at = 1; at <= LOAD(g->table.len); at++) {
-        uint64_t settled = LOAD(g->table.notes[at].settled);
+        uint64_t settled = LOAD(g->table.entries[at].settled);
 
-        open += settled & DROP_NOTE_OPEN ? settled - DROP_NOTE_OPEN : 0;
+        open += settled & DROP_ENTRY_OPEN ? settled - DROP_ENTRY_OPEN : 0;
     }
     CHECK(open == g->begun.names);
 }

@@ -5,7 +5,7 @@
  * group and a number, which increases with each drop. A thread that finds an item checks whether the last
  * drop that concerns the item came after the item was written. For this purpose, each item that is
  * written after a drop contains the number of the last drop before it. store/dropped.h describes this. It
- * also frees the memory of the dropped items, and then the note can be removed.
+ * also frees the memory of the dropped items, and then the entry of the group can be removed.
  *
  * In a cluster, all nodes note a drop, and each one gives it its own number. Until all nodes have noted
  * it, a node may send an item to another node that has already noted the drop, and this item may be older
@@ -16,8 +16,8 @@
  * noted prefix. Groups are identified by 64 bits. If these are equal for two groups, both are treated as
  * the same group. This is safe, because a cache may forget items.
  *
- * Any thread may call these functions. Looking up an item writes nothing, and takes no lock unless the notes
- * change at that moment. */
+ * Any thread may call these functions. Looking up an item writes nothing, and takes no lock unless the
+ * entries change at that moment. */
 #ifndef CORRAL_GROUPS_H
 #define CORRAL_GROUPS_H
 
@@ -30,9 +30,9 @@ enum {
     /* Limits of one drop. Nodes of earlier versions have room for no more. */
     GROUPS_PER_DROP_MAX = 4096,
     GROUPS_LENGTHS_MAX = 24, /* different lengths of prefixes */
-    /* Limits of all notes. Their number grows with the memory, because a walk through all items must pay off
-     * for a fixed share of notes (store/dropped.c). */
-    GROUPS_MEMORY_PER_NOTE = 1024,
+    /* Limits of all entries. Their number grows with the memory, because a walk through all items must pay
+     * off for a fixed share of entries (store/dropped.c). */
+    GROUPS_MEMORY_PER_ENTRY = 1024,
     GROUPS_NOTED_MAX = 4 << 20,
     /* Hidden databases have room of their own. A replica has two, and repeats each drop in both. */
     GROUPS_HIDDEN_FACTOR = 2,
@@ -49,8 +49,8 @@ struct group_drop {
     bool is_hidden; /* no client can select `db` */
     const struct slice *names;
     unsigned len;
-    instant keep;         /* keep the notes at least until then */
-    instant keep_if_room; /* the same, unless there are many notes */
+    instant keep;         /* keep the entries at least until then */
+    instant keep_if_room; /* the same, unless there are many entries */
     instant now;          /* by the clock that is used for the expiry of items */
     uint32_t stale_ms;    /* for this time, readers that accept stale values still get the dropped items */
     /* identifies this drop on all nodes that have to note it. 0: only this node has to note it */
@@ -61,11 +61,11 @@ struct group_drop {
 /* Returns NULL if there is not enough memory. */
 struct groups *groups_new(uint64_t seed);
 void groups_free(struct groups **groups);
-/* Sets the size of the store, which limits the number of notes. */
+/* Sets the size of the store, which limits the number of entries. */
 void groups_set_memory(struct groups *groups, uint64_t bytes);
 /* Returns that limit. Hidden databases have more room beside it. */
 uint32_t groups_limit(const struct groups *groups);
-/* Returns the memory that the notes use. It is not part of the heap. */
+/* Returns the memory that the entries use. It is not part of the heap. */
 uint64_t groups_bytes(const struct groups *groups);
 void groups_check(struct groups *groups);
 
@@ -73,7 +73,7 @@ void groups_check(struct groups *groups);
 uint64_t group_tag(struct slice name);
 
 /* Notes that all keys of these groups were dropped. Returns the number of the drop. If there are too many
- * notes, it adds none of these groups and returns 0. */
+ * entries, it adds none of these groups and returns 0. */
 uint64_t groups_drop(struct groups *groups, const struct group_drop *drop);
 
 /* A key, and the tags in the format in which its item contains them. */
@@ -111,15 +111,15 @@ struct groups_swept {
     /* No stale value that is left ends earlier than this. 0: none is left */
     instant spared_until;
 };
-/* Removes some notes from which no items are left, oldest first. Notes that must be kept longer stay. A drop
- * that is still open after that time counts as settled. Returns true if there may be more to remove. */
+/* Removes some entries from which no items are left, oldest first. Entries that must be kept longer stay. A
+ * drop that is still open after that time counts as settled. Returns true if there may be more to remove. */
 bool groups_forget(struct groups *groups, struct groups_swept swept, instant now);
 /* Returns true if a group of this kind is noted. */
 bool groups_have(const struct groups *groups, enum group_kind kind);
-/* Returns true if a drop was refused because there were too many notes, or if this may happen soon. Then
- * dropped items should be removed at full speed, so that notes can be removed. */
+/* Returns true if a drop was refused because there were too many entries, or if this may happen soon. Then
+ * dropped items should be removed at full speed, so that entries can be removed. */
 bool groups_want_room(const struct groups *groups);
-/* Returns true if one drop can have so many groups when there are no other notes. */
+/* Returns true if one drop can have so many groups when there are no other entries. */
 bool groups_fit_at_all(enum group_kind kind, const struct slice *names, unsigned len);
 
 #endif

@@ -389,7 +389,7 @@ void memory_measure(struct server *server)
 
     other = minus(heap.active,
                   heap_of_store(&stats) + minus(rounding, blob_bytes_rounding()) + still_untouched(server));
-    other += stats.note_bytes + pack_buffers_bytes();
+    other += stats.drop_bytes + pack_buffers_bytes();
     other += resident_rounding(&stats, other);
     other += (uint64_t)atomic_load_explicit(&server->overload.sockets, memory_order_relaxed);
     becoming = larger(becoming, atomic_load_explicit(&server->becoming_values, memory_order_relaxed));

@@ -2,12 +2,12 @@
  *
  * Rules:
  * (1) An item is invalid if a drop that concerns it came after the item was written.
- * (2) If there are notes of drops that concern a new item, the item contains the number of the last drop
+ * (2) If there are entries for drops that concern a new item, the item contains the number of the last drop
  *     before it (ITEM_META_SINCE). An item without such a number is older than every drop that is still
  *     noted.
  * (3) Each shard learns about a drop while it is locked. So a change that was based on older data is
  *     finished by then, and its result is dropped, too.
- * (4) A note can be forgotten when a walk has looked at all items since the drop.
+ * (4) An entry can be forgotten when a walk has looked at all items since the drop.
  * (5) If the drop allows stale values for some time, its items look as if they had expired at the moment
  *     of the drop, with this time as their grace. When this time is over, or when memory is needed, they
  *     are removed like the others.
@@ -16,7 +16,7 @@
  * depend on the number of items. It visits as many as it has *credit* for, from three sources:
  * - Each dropped item that it finds. The order of a scan is random, so the walk sees a fair sample. If more
  *   than a few percent of the items are dropped, it earns more than it spends, and runs at full speed.
- * - Each dropped group, so that notes are forgotten before their table is full.
+ * - Each dropped group, so that entries are forgotten before their table is full.
  * - Time, so that even the last item of a small group is freed in the end.
  * The walk needs no credit if a write, a drop or a backup depends on it. It also runs at full speed when no
  * more drops follow, but the more items there are, the less often. */
@@ -56,8 +56,8 @@ static int64_t items_in_all(const struct shard *s)
     return (int64_t)s->index.items * s->store->shards_len;
 }
 
-/* A note waits for at most two walks. So if the drops that fill a quarter of the table earn one walk, the
- * notes use only half of it. A drop in a hidden database earns nothing, because it repeats a drop that this
+/* An entry waits for at most two walks. So if the drops that fill a quarter of the table earn one walk, the
+ * entries use only half of it. A drop in a hidden database earns nothing, because it repeats a drop that this
  * node executes, too. */
 static int64_t worth_of_drop(const struct shard *s, const struct group_drop *drop)
 {

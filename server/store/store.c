@@ -779,7 +779,7 @@ void store_stats(struct store *store, struct store_stats *out)
         out->segment_bytes += ((uint64_t)pool->taken + pool->warm_count) * pool->segment_bytes;
     out->memory_bytes = out->segment_bytes + out->index_bytes + out->policy_bytes + out->blob_bytes;
     out->plain_copies_bytes = atomic_load_explicit(&store->training.copies_bytes, memory_order_relaxed);
-    out->note_bytes = groups_bytes(store->groups);
+    out->drop_bytes = groups_bytes(store->groups);
     out->dictionary_bytes = atomic_load_explicit(&store->training.bytes, memory_order_relaxed);
 }
 

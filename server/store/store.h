@@ -760,7 +760,7 @@ struct store_stats {
     uint64_t thawed;             /* values that were made plain again, see repack.h */
     uint64_t dictionary_bytes;
     uint64_t plain_copies_bytes; /* see packing/plain_copies.h */
-    uint64_t note_bytes;         /* of dropped groups. Neither memory_bytes nor the heap includes them */
+    uint64_t drop_bytes;         /* of dropped groups. Neither memory_bytes nor the heap includes them */
     uint64_t relocated;          /* items that were copied by compaction or by the policy */
     uint64_t segments_compacted;
     uint64_t put_refused;

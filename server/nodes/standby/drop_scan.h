@@ -1,7 +1,7 @@
 /* drop_scan.h - applies any number of INVALIDATEs to a replica, by one scan over its items.
  *
  * It works like SCAN followed by DEL, for many prefixes and tags at once. The store notes a drop of a group
- * in constant time, but has room for only some thousand notes (groups/groups.h). A scan needs no such room,
+ * in constant time, but has room for only some thousand entries (groups/groups.h). A scan needs no such room,
  * so no replica has to be deleted for lack of it. */
 #ifndef CORRAL_DROP_SCAN_H
 #define CORRAL_DROP_SCAN_H

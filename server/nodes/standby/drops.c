@@ -26,7 +26,7 @@ enum {
     UNCONFIRMED_BYTES = 1 << 20,
     /* the standby's thread may be too busy to close the replica */
     UNCONFIRMED_BYTES_MAX = 8 * UNCONFIRMED_BYTES,
-    NOTED_BYTES = 16 * 1024, /* a longer list is left to a scan, so that it does not fill the store's notes */
+    NOTED_BYTES = 16 * 1024, /* a longer list is left to a scan, so that it does not fill the drop table */
 };
 
 struct unconfirmed_drop {

@@ -91,7 +91,7 @@ static void a_group_that_two_nodes_drop_is_settled_by_both(void **state)
     assert_true(is_open("a:1"));
 }
 
-static void a_drop_that_is_never_settled_ends_with_its_note(void **state)
+static void a_drop_that_is_never_settled_ends_with_its_entry(void **state)
 {
     uint64_t number = drop_by(ANNA, "a:");
 
@@ -104,7 +104,7 @@ static void a_drop_that_is_never_settled_ends_with_its_note(void **state)
     assert_false(is_open("a:1"));
 }
 
-/* In a large cache, a note stays until a slow walk has ended. Items that move must not be lost for so long.
+/* In a large cache, an entry stays until a slow walk has ended. Items that move must not be lost for so long.
  */
 static void a_drop_that_is_never_settled_is_open_only_for_its_time(void **state)
 {
@@ -200,7 +200,7 @@ static void a_drop_that_is_kept_for_an_hour_does_not_delay_later_ones(void **sta
     assert_false(groups_have(groups, GROUP_PREFIX));
 }
 
-/* A call of groups_forget() looks at a limited number of notes, so this needs several. */
+/* A call of groups_forget() looks at a limited number of entries, so this needs several. */
 static void thousands_of_such_drops_do_not_delay_later_ones(void **state)
 {
     enum { LONG = 3000, CALLS = 8 };
@@ -259,7 +259,7 @@ static void *count_overlooked(void *overlooked)
     return NULL;
 }
 
-static void readers_find_a_note_while_the_table_changes(void **state)
+static void readers_find_an_entry_while_the_table_changes(void **state)
 {
     unsigned overlooked = 0;
     pthread_t reader;
@@ -326,7 +326,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_drop_stays_open_until_its_node_settles_it, begin, end),
         cmocka_unit_test_setup_teardown(a_drop_without_other_nodes_is_settled_at_once, begin, end),
         cmocka_unit_test_setup_teardown(a_group_that_two_nodes_drop_is_settled_by_both, begin, end),
-        cmocka_unit_test_setup_teardown(a_drop_that_is_never_settled_ends_with_its_note, begin, end),
+        cmocka_unit_test_setup_teardown(a_drop_that_is_never_settled_ends_with_its_entry, begin, end),
         cmocka_unit_test_setup_teardown(a_drop_that_is_never_settled_is_open_only_for_its_time, begin, end),
         cmocka_unit_test_setup_teardown(open_drops_are_limited, begin, end),
         cmocka_unit_test_setup_teardown(a_node_of_128_mb_takes_10000_groups_a_second, begin, end),
@@ -334,7 +334,7 @@ int main(void)
                                         end),
         cmocka_unit_test_setup_teardown(thousands_of_such_drops_do_not_delay_later_ones, begin, end),
         cmocka_unit_test_setup_teardown(the_table_agrees_with_a_model, begin, end),
-        cmocka_unit_test_setup_teardown(readers_find_a_note_while_the_table_changes, begin, end),
+        cmocka_unit_test_setup_teardown(readers_find_an_entry_while_the_table_changes, begin, end),
         cmocka_unit_test_setup_teardown(a_second_drop_does_not_extend_the_grace, begin, end),
         cmocka_unit_test_setup_teardown(if_an_item_has_several_groups_the_strictest_counts, begin, end),
     };

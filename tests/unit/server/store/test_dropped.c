@@ -430,7 +430,7 @@ static void items_that_are_stored_after_a_drop_stay(void **state)
  * possible again. */
 static void too_many_groups_are_refused(void **state)
 {
-    enum { LIMIT = 16 * MIB / GROUPS_MEMORY_PER_NOTE };
+    enum { LIMIT = 16 * MIB / GROUPS_MEMORY_PER_ENTRY };
     struct rig *r = rig_with(16 * MIB, "adaptive", 2);
     struct slice name;
     char text[GROUPS_LENGTHS_NOTED + 2];
@@ -538,7 +538,7 @@ static uint64_t tick(struct rig *r)
 
     while (store_tick(r->store, 0, r->now, 1000))
         ;
-    store_tick(r->store, 0, r->now, 1000); /* this tick forgets the notes */
+    store_tick(r->store, 0, r->now, 1000); /* this tick forgets the entries */
     return visits.walked - before;
 }
 
@@ -612,8 +612,8 @@ static void frequent_drops_cost_the_same_in_a_large_store(void **state)
     rig_free(r);
 }
 
-/* The table of notes is large for so few items, so a slow walk is enough. Replicas repeat each drop. */
-static void drops_earn_only_the_visits_that_their_notes_need(void **state)
+/* The table of entries is large for so few items, so a slow walk is enough. Replicas repeat each drop. */
+static void drops_earn_only_the_visits_that_their_entries_need(void **state)
 {
     enum { DROPS = 20000 };
     struct rig *r = rig_with(64 * MIB, "adaptive", 1);
@@ -746,7 +746,7 @@ static void a_full_keep_memory_makes_the_walk_hurry(void **state)
 }
 
 /* There is always a stale value, but a walk that spares it still counts for the drops whose grace is over. */
-static void stale_values_do_not_keep_older_notes(void **state)
+static void stale_values_do_not_keep_older_entries(void **state)
 {
     struct rig *r = rig_new("adaptive", 1);
     char text[16];
@@ -814,13 +814,13 @@ int main(void)
         cmocka_unit_test(a_refused_drop_makes_the_walk_hurry),
         cmocka_unit_test(rare_drops_cost_the_same_in_a_large_store),
         cmocka_unit_test(frequent_drops_cost_the_same_in_a_large_store),
-        cmocka_unit_test(drops_earn_only_the_visits_that_their_notes_need),
+        cmocka_unit_test(drops_earn_only_the_visits_that_their_entries_need),
         cmocka_unit_test(a_single_drop_is_swept_soon_but_not_each_one),
         cmocka_unit_test(the_walk_is_faster_if_keep_memory_is_nearly_full),
         cmocka_unit_test(a_full_keep_memory_makes_the_walk_for_stale_values_hurry),
         cmocka_unit_test(a_large_group_is_freed_at_full_speed),
         cmocka_unit_test(a_full_keep_memory_makes_the_walk_hurry),
-        cmocka_unit_test(stale_values_do_not_keep_older_notes),
+        cmocka_unit_test(stale_values_do_not_keep_older_entries),
         cmocka_unit_test(dropped_items_are_evicted_first),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
