@@ -91,8 +91,8 @@ void copied_look(const struct store *store, struct store_local *local, const str
     const struct copy_watcher *w = &store->copied->watcher;
     uint64_t number = store->watcher.unsettled(store->watcher.arg, key->hash);
 
-    if (number > local->notes.seen && w->may_copy(w->arg, key_slice(key)))
-        local->notes.seen = number;
+    if (number > local->keep_changes.seen && w->may_copy(w->arg, key_slice(key)))
+        local->keep_changes.seen = number;
 }
 
 void look_at_marked(const struct store *store, struct store_local *local, const struct key *key)

@@ -302,7 +302,7 @@ static enum store_status rewrite(struct store_edit *e, struct store_value *v)
     v->key_binary = e->key_binary;
     v->again = true;
     v->brief = e->brief;
-    e->local->notes.what |= NOTED_HEAD;
+    e->local->keep_changes.what |= CHANGED_HEAD;
     if (word0_flags(f.shape.word0) & ITEM_BLOB) {
         blob = item_blob_of(&f).blob;
         blob_pin(blob); /* making room may evict the item, but the pin keeps its bytes */

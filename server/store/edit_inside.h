@@ -64,10 +64,10 @@ static inline bool exists(const struct store_edit *e)
     return e->found && state_exists(e->state);
 }
 
-/* `what` is a bit of enum keep_note. */
+/* `what` is a bit of enum keep_change. */
 static inline void tell_noting(struct store_edit *e, struct store_change change, uint8_t what)
 {
-    e->local->notes.what |= what;
+    e->local->keep_changes.what |= what;
     e->local->changes++;
     if (e->local->own.depth > 0 && change.kind == CHANGE_WRITTEN)
         own_writes_note(e);
@@ -79,7 +79,7 @@ static inline void tell_noting(struct store_edit *e, struct store_change change,
 
 static inline void tell_more(struct store_edit *e, struct store_change change)
 {
-    tell_noting(e, change, change.only_time ? NOTED_HEAD : NOTED_VALUE);
+    tell_noting(e, change, change.only_time ? CHANGED_HEAD : CHANGED_VALUE);
 }
 
 static inline void tell(struct store_edit *e, enum change_kind kind)

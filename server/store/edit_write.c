@@ -193,7 +193,7 @@ enum store_status store_edit_write(struct store_edit *e, size_t offset, struct s
     if (store_edit_is_watched(e))
         e->store->watcher.wrote(e->store->watcher.arg, e, offset, bytes);
     tell_noting(e, (struct store_change){.kind = CHANGE_WRITTEN, .is_new = !existed},
-                showed ? NOTED_BYTES : NOTED_VALUE);
+                showed ? CHANGED_BYTES : CHANGED_VALUE);
     return STORE_OK;
 }
 
@@ -382,5 +382,5 @@ void store_edit_changed(struct store_edit *e)
     if (__builtin_expect(e->shard->sampled, 0))
         sampling_stored(e, shard_weight_of(&f), e->expires);
     tell_noting(e, (struct store_change){.kind = CHANGE_WRITTEN},
-                state_is_filter(e->state) ? NOTED_BYTES : NOTED_VALUE);
+                state_is_filter(e->state) ? CHANGED_BYTES : CHANGED_VALUE);
 }

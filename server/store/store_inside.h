@@ -144,7 +144,7 @@ struct store_local {
     void (*check_key)(void *owner, const struct key *key); /* see store_local_check_keys() */
     struct prefetch_queue prefetches;
     struct own_writes own;
-    struct keep_notes notes;
+    struct keep_changes keep_changes;
     bool expects_locks; /* see store_expect_locks() */
     bool keep_was_full; /* see store_keep_was_full() */
     /* misses of this worker that no new key has followed yet, see evict_type.unasked */

@@ -210,10 +210,10 @@ bool journal_is_behind(const struct journal *j)
 
 uint64_t journal_take_seen(struct exec *x)
 {
-    struct keep_notes *notes = store_keep_notes(x->local);
-    uint64_t seen = store_wait_for_edits(x->local) ? journal_last(x->server->journal) : notes->seen;
+    struct keep_changes *changes = store_keep_changes(x->local);
+    uint64_t seen = store_wait_for_edits(x->local) ? journal_last(x->server->journal) : changes->seen;
 
-    notes->seen = 0;
+    changes->seen = 0;
     return seen;
 }
 
@@ -223,7 +223,7 @@ void journal_see_all(struct exec *x)
     uint64_t last = journal_last(j);
 
     if (last > atomic_load(&j->settled))
-        store_keep_notes(x->local)->seen = last;
+        store_keep_changes(x->local)->seen = last;
 }
 
 struct journal_stats journal_stats(struct journal *j)
@@ -235,21 +235,21 @@ struct journal_stats journal_stats(struct journal *j)
 
 /* ---- writers ---- */
 
-struct journal_writer *journal_writer_new(struct journal *j, struct keep_notes *notes)
+struct journal_writer *journal_writer_new(struct journal *j, struct keep_changes *changes)
 {
     struct journal_writer *w = calloc(1, sizeof *w);
     LOCKED(&j->lock);
 
     if (w == NULL) {
         atomic_fetch_add(&j->last, 1); /* a group that no reader will ever confirm */
-        notes->seen = journal_last(j);
+        changes->seen = journal_last(j);
         for (struct journal_reader *r = j->readers; r != NULL; r = r->next)
             fail(r, no_memory);
         return NULL;
     }
     w->next = j->writers;
     j->writers = w;
-    return notes->writer = w;
+    return changes->writer = w;
 }
 
 static void records_clear(struct records *records)
@@ -404,17 +404,17 @@ static void writer_clear(struct journal_writer *w)
         records_clear(&w->for_standbys);
 }
 
-void journal_append(struct journal *j, struct keep_notes *notes)
+void journal_append(struct journal *j, struct keep_changes *changes)
 {
     uint64_t number;
 
     pthread_mutex_lock(&j->lock);
-    number = append(j, notes->writer);
+    number = append(j, changes->writer);
     pthread_mutex_unlock(&j->lock);
-    writer_clear(notes->writer);
+    writer_clear(changes->writer);
     /* Without an in-sync standby, no reply waits. But WAIT must know about exactly these changes. */
     if (number > atomic_load_explicit(&j->settled, memory_order_relaxed) || j->server->standby != NULL)
-        notes->seen = number;
+        changes->seen = number;
 }
 
 void journal_append_at_once(struct journal *j)

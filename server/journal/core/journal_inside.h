@@ -122,11 +122,11 @@ struct journal {
 
 /* ---- journal.c ---- */
 
-struct journal_writer *journal_writer_new(struct journal *j, struct keep_notes *notes);
+struct journal_writer *journal_writer_new(struct journal *j, struct keep_changes *changes);
 /* Returns NULL if memory is short. Then all readers have failed. */
-static inline struct journal_writer *journal_writer_of(struct journal *j, struct keep_notes *notes)
+static inline struct journal_writer *journal_writer_of(struct journal *j, struct keep_changes *changes)
 {
-    return notes->writer != NULL ? notes->writer : journal_writer_new(j, notes);
+    return changes->writer != NULL ? changes->writer : journal_writer_new(j, changes);
 }
 static inline void journal_writer_touches(struct journal_writer *w, uint64_t hash)
 {
@@ -136,7 +136,7 @@ static inline void journal_writer_touches(struct journal_writer *w, uint64_t has
     w->place_words |= UINT64_C(1) << place / 64;
 }
 /* Gives the writer's group a number, and appends it for all readers. */
-void journal_append(struct journal *j, struct keep_notes *notes);
+void journal_append(struct journal *j, struct keep_changes *changes);
 /* The same for the group of `at_once`, which no atomic request delays. The caller holds `lock`. */
 void journal_append_at_once(struct journal *j);
 /* Appends records for one reader, and empties them. They count as a part of its walk, even after its end. */
@@ -151,9 +151,9 @@ void journal_wake_readers(struct journal *j);
 
 void recording_begin(struct journal *j);
 /* Returns the writer for a record about this key, or NULL if there is to be none. */
-struct journal_writer *recording_for(struct journal *j, const struct key *key, struct keep_notes *notes);
+struct journal_writer *recording_for(struct journal *j, const struct key *key, struct keep_changes *changes);
 /* Appends the writer's group, unless it belongs to an atomic request. */
-void recording_end(struct journal *j, struct keep_notes *notes);
+void recording_end(struct journal *j, struct keep_changes *changes);
 void recording_key(const struct journal *j, struct records *to, enum record_kind kind, const struct key *key,
                    instant now);
 void recording_item(struct out *out, struct store_edit *edit); /* the rest of a PUT */

@@ -224,35 +224,35 @@ void recording_flush_at(const struct journal *j, struct records *to)
 
 /* ---- groups ---- */
 
-void recording_end(struct journal *j, struct keep_notes *notes)
+void recording_end(struct journal *j, struct keep_changes *changes)
 {
-    if (!notes->is_in_group)
-        journal_append(j, notes);
+    if (!changes->is_in_group)
+        journal_append(j, changes);
 }
 
 void journal_begin_group(struct exec *x)
 {
-    store_keep_notes(x->local)->is_in_group = true;
+    store_keep_changes(x->local)->is_in_group = true;
 }
 
 void journal_end_group(struct exec *x)
 {
-    struct keep_notes *notes = store_keep_notes(x->local);
-    const struct journal_writer *w = notes->writer;
+    struct keep_changes *changes = store_keep_changes(x->local);
+    const struct journal_writer *w = changes->writer;
 
-    notes->is_in_group = false;
+    changes->is_in_group = false;
     if (w != NULL && (w->group.out.len > 0 || w->group.out.failed || w->for_standbys.out.len > 0 ||
                       w->for_standbys.out.failed))
-        journal_append(x->server->journal, notes);
+        journal_append(x->server->journal, changes);
 }
 
 /* ---- what the store reports ---- */
 
-struct journal_writer *recording_for(struct journal *j, const struct key *key, struct keep_notes *notes)
+struct journal_writer *recording_for(struct journal *j, const struct key *key, struct keep_changes *changes)
 {
     struct journal_writer *w;
 
-    if (server_db_is_hidden(j->server, key->db) || (w = journal_writer_of(j, notes)) == NULL)
+    if (server_db_is_hidden(j->server, key->db) || (w = journal_writer_of(j, changes)) == NULL)
         return NULL;
     journal_writer_touches(w, key->hash);
     return w;
@@ -261,46 +261,46 @@ struct journal_writer *recording_for(struct journal *j, const struct key *key, s
 /* A limit on its age (groups/age_limits.h) may shorten the life of a brief value at any change. */
 static bool needs_put(const struct journal_writer *w, const struct store_edit *e, unsigned what)
 {
-    bool has_steps = (what & NOTED_STEPS) && w->steps.len > 0 && !w->steps.failed;
+    bool has_steps = (what & CHANGED_BY_STEPS) && w->steps.len > 0 && !w->steps.failed;
 
-    if (e->brief || ((what & NOTED_VALUE) && !(what & NOTED_EXPLAINED)))
+    if (e->brief || ((what & CHANGED_VALUE) && !(what & CHANGED_VALUE_BY_STEPS)))
         return true;
-    return (what & (NOTED_VALUE | NOTED_BYTES)) && !has_steps;
+    return (what & (CHANGED_VALUE | CHANGED_BYTES)) && !has_steps;
 }
 
 static void written(void *arg, struct store_edit *e, unsigned what)
 {
-    struct keep_notes *notes = store_keep_notes(e->local);
-    bool has_new_value = what & (NOTED_VALUE | NOTED_BYTES);
+    struct keep_changes *changes = store_keep_changes(e->local);
+    bool has_new_value = what & (CHANGED_VALUE | CHANGED_BYTES);
     struct journal *j = arg;
     struct journal_writer *w;
 
-    if ((!has_new_value && !(what & NOTED_HEAD)) || (w = recording_for(j, &e->key, notes)) == NULL)
+    if ((!has_new_value && !(what & CHANGED_HEAD)) || (w = recording_for(j, &e->key, changes)) == NULL)
         return;
     if (needs_put(w, e, what)) {
-        w->puts_of_large += notes->had && state_is_typed(e->state) && e->stored.len >= PINNED_MIN;
+        w->puts_of_large += changes->had && state_is_typed(e->state) && e->stored.len >= PINNED_MIN;
         put_whole(j, w, e);
     } else {
         if (has_new_value)
             put_steps(j, w, e);
-        if ((what & NOTED_HEAD) || e->cas != 0) {
+        if ((what & CHANGED_HEAD) || e->cas != 0) {
             put_key(j, &w->group, RECORD_HEAD, e);
             put_head(&w->group.out, e);
         }
     }
-    recording_end(j, notes);
+    recording_end(j, changes);
 }
 
 static void removed(void *arg, struct store_edit *e)
 {
-    struct keep_notes *notes = store_keep_notes(e->local);
-    struct journal_writer *w = recording_for(arg, &e->key, notes);
+    struct keep_changes *changes = store_keep_changes(e->local);
+    struct journal_writer *w = recording_for(arg, &e->key, changes);
 
     if (w == NULL)
         return;
-    w->is_not_for_standbys = notes->retains && !notes->is_in_group;
+    w->is_not_for_standbys = changes->retains && !changes->is_in_group;
     put_key(arg, &w->group, RECORD_DROP, e);
-    recording_end(arg, notes);
+    recording_end(arg, changes);
 }
 
 static void wrote(void *arg, struct store_edit *e, size_t offset, struct slice bytes)
@@ -338,7 +338,7 @@ void recording_begin(struct journal *j)
 static struct journal_writer *begin_change(struct exec *x, bool concerns_all)
 {
     struct journal *j = x->server->journal;
-    struct journal_writer *w = journal_is_on(j) ? journal_writer_of(j, store_keep_notes(x->local)) : NULL;
+    struct journal_writer *w = journal_is_on(j) ? journal_writer_of(j, store_keep_changes(x->local)) : NULL;
 
     if (w != NULL)
         w->concerns_all |= concerns_all;
@@ -347,7 +347,7 @@ static struct journal_writer *begin_change(struct exec *x, bool concerns_all)
 
 static void end_change(struct exec *x)
 {
-    recording_end(x->server->journal, store_keep_notes(x->local));
+    recording_end(x->server->journal, store_keep_changes(x->local));
 }
 
 void journal_flushed(struct exec *x, unsigned db)

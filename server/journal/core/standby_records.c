@@ -67,18 +67,18 @@ static void announce_age(const struct journal *j, struct records *to, struct sto
 /* No reply waits for a copy, so its key gets no place. */
 bool journal_copy(struct journal *j, struct store_edit *e)
 {
-    struct keep_notes *notes = store_keep_notes(e->local);
-    struct journal_writer *w = journal_writer_of(j, notes);
-    uint64_t seen = notes->seen;
+    struct keep_changes *changes = store_keep_changes(e->local);
+    struct journal_writer *w = journal_writer_of(j, changes);
+    uint64_t seen = changes->seen;
 
-    CHECK(!notes->is_in_group);
+    CHECK(!changes->is_in_group);
     if (w == NULL || !store_edit_copied(e))
         return false;
     announce_age(j, &w->for_standbys, e);
     recording_key(j, &w->for_standbys, RECORD_COPY, &e->key, e->now);
     recording_item(&w->for_standbys.out, e);
-    journal_append(j, notes);
-    notes->seen = seen;
+    journal_append(j, changes);
+    changes->seen = seen;
     return true;
 }
 
@@ -86,7 +86,7 @@ bool journal_copy(struct journal *j, struct store_edit *e)
 
 void journal_note(struct journal *j, struct store_local *local, struct slice note, bool is_fence)
 {
-    struct journal_writer *w = journal_writer_of(j, store_keep_notes(local));
+    struct journal_writer *w = journal_writer_of(j, store_keep_changes(local));
 
     if (w == NULL)
         return;
@@ -97,32 +97,32 @@ void journal_note(struct journal *j, struct store_local *local, struct slice not
 
 void journal_end_notes(struct journal *j, struct store_local *local)
 {
-    struct keep_notes *notes = store_keep_notes(local);
-    const struct journal_writer *w = notes->writer;
+    struct keep_changes *changes = store_keep_changes(local);
+    const struct journal_writer *w = changes->writer;
 
     if (w != NULL && (w->for_standbys.out.len > 0 || w->for_standbys.out.failed))
-        recording_end(j, notes);
+        recording_end(j, changes);
 }
 
 void journal_drop_here_only(struct store_edit *e)
 {
-    struct keep_notes *notes = store_keep_notes(e->local);
+    struct keep_changes *changes = store_keep_changes(e->local);
 
-    notes->retains = true;
+    changes->retains = true;
     store_edit_drop_moved(e);
     store_edit_end(e);
-    notes->retains = false;
+    changes->retains = false;
 }
 
 void journal_drop_there(struct journal *j, struct store_edit *e)
 {
-    struct keep_notes *notes = store_keep_notes(e->local);
+    struct keep_changes *changes = store_keep_changes(e->local);
     struct journal_writer *w;
 
-    if ((e->found && state_exists(e->state)) || (w = recording_for(j, &e->key, notes)) == NULL)
+    if ((e->found && state_exists(e->state)) || (w = recording_for(j, &e->key, changes)) == NULL)
         return;
     recording_key(j, &w->group, RECORD_DROP, &e->key, e->now);
-    recording_end(j, notes);
+    recording_end(j, changes);
 }
 
 void journal_put_for(struct journal_reader *r, const struct key *key, struct store_edit *e)

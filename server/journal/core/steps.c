@@ -5,25 +5,25 @@
 
 struct out *steps_begin(struct store_edit *edit)
 {
-    struct keep_notes *notes = store_keep_notes(edit->local);
-    struct journal_writer *writer = journal_writer_of(store_keep_watcher(edit->store), notes);
+    struct keep_changes *changes = store_keep_changes(edit->local);
+    struct journal_writer *writer = journal_writer_of(store_keep_watcher(edit->store), changes);
 
     if (writer == NULL)
         return NULL;
-    if (!(notes->what & NOTED_STEPS))
+    if (!(changes->what & CHANGED_BY_STEPS))
         out_clear(&writer->steps, WRITER_KEPT_BYTES);
-    notes->what |= NOTED_STEPS;
+    changes->what |= CHANGED_BY_STEPS;
     return &writer->steps;
 }
 
 void steps_explain(struct store_edit *edit)
 {
-    store_keep_notes(edit->local)->what |= NOTED_EXPLAINED;
+    store_keep_changes(edit->local)->what |= CHANGED_VALUE_BY_STEPS;
 }
 
 void steps_give_up(struct store_edit *edit)
 {
-    store_keep_notes(edit->local)->what = NOTED_VALUE;
+    store_keep_changes(edit->local)->what = CHANGED_VALUE;
 }
 
 /* ---- members and elements ---- */

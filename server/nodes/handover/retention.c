@@ -252,7 +252,7 @@ static void confirm(struct worker *w, const struct key *key, struct confirmation
 void retention_confirm(struct worker *w, uint64_t process, uint64_t floor, uint64_t last_uncertain)
 {
     struct retention *r = w->server->handover->retention;
-    struct keep_notes *seen = store_keep_notes(w->exec.local);
+    struct keep_changes *seen = store_keep_changes(w->exec.local);
     struct confirmation c = {process, floor};
     struct out names = {0};
     struct slice name;

@@ -3,11 +3,11 @@
 #include "server/store/dropped.h"
 #include "server/store/edit_inside.h"
 
-enum { SHARD_BITS = 64 }; /* of keep_notes.open_shards */
+enum { SHARD_BITS = 64 }; /* of keep_changes.open_shards */
 
-struct keep_notes *store_keep_notes(struct store_local *local)
+struct keep_changes *store_keep_changes(struct store_local *local)
 {
-    return &local->notes;
+    return &local->keep_changes;
 }
 
 void store_set_keep_watcher(struct store *store, const struct keep_watcher *watcher)
@@ -66,8 +66,8 @@ static void keep_watch_look(const struct store *store, struct store_local *local
 {
     uint64_t number = store->watcher.unsettled(store->watcher.arg, hash);
 
-    if (number > local->notes.seen)
-        local->notes.seen = number;
+    if (number > local->keep_changes.seen)
+        local->keep_changes.seen = number;
 }
 
 /* While items move, a key that is no longer kept counts, too. If its removal were lost in a crash, an old
@@ -91,21 +91,21 @@ void keep_watch_read(const struct store *store, struct store_local *local, const
         return;
     racy_fence_acquire(); /* pairs with the fence in keep_watch_begin() */
     if (atomic_load_explicit(&store->shards[number].keep.edited, memory_order_acquire) == key->hash)
-        local->notes.open_shards |= UINT64_C(1) << number % SHARD_BITS;
+        local->keep_changes.open_shards |= UINT64_C(1) << number % SHARD_BITS;
     keep_watch_look(store, local, key->hash);
 }
 
 bool store_local_met_kept(const struct store_local *local)
 {
-    return (local->notes.seen | local->notes.open_shards) != 0;
+    return (local->keep_changes.seen | local->keep_changes.open_shards) != 0;
 }
 
 bool store_wait_for_edits(struct store_local *local)
 {
     struct store *store = local->store;
-    uint64_t open = local->notes.open_shards;
+    uint64_t open = local->keep_changes.open_shards;
 
-    local->notes.open_shards = 0;
+    local->keep_changes.open_shards = 0;
     for (uint32_t i = 0; i < store->shards_len && open != 0; i++) {
         if (open >> i % SHARD_BITS & 1) {
             pthread_mutex_lock(&store->shards[i].lock);
@@ -157,14 +157,14 @@ static bool __attribute__((noinline)) may_have_had(struct store_edit *e)
 void keep_watch_begin(struct store_edit *e)
 {
     struct shard *s = e->shard;
-    struct keep_notes *notes = &e->local->notes;
+    struct keep_changes *changes = &e->local->keep_changes;
     bool had = shows_kept(e);
 
     if (!had && !s->keep.moves &&
         (s->keep.rules == NULL || !keep_has(s->keep.rules, e->key.db, key_slice(&e->key))))
         return;
-    notes->what = 0;
-    notes->had = had || may_have_had(e);
+    changes->what = 0;
+    changes->had = had || may_have_had(e);
     e->marks |= MARK_WATCHED;
     atomic_store_explicit(&s->keep.edited, e->key.hash, memory_order_relaxed);
     racy_fence_release();
@@ -173,33 +173,33 @@ void keep_watch_begin(struct store_edit *e)
 static void __attribute__((noinline)) report_unusual(struct store_edit *e)
 {
     const struct keep_watcher *w = &e->store->watcher;
-    const struct keep_notes *notes = &e->local->notes;
+    const struct keep_changes *changes = &e->local->keep_changes;
     struct shard *s = e->shard;
     struct found f = find_for(e);
     struct store_edit shown;
 
-    if (s->keep.moves && notes->what != 0 && f.ref != 0 && keep_move(s, &f)) {
+    if (s->keep.moves && changes->what != 0 && f.ref != 0 && keep_move(s, &f)) {
         f = find_for(e); /* so the change of a key that has just become a kept one is not lost */
         edit_show(e, &f);
     }
     if (!is_reported(s, &f)) {
-        if (notes->had)
+        if (changes->had)
             w->removed(w->arg, e);
-    } else if (notes->what != 0) {
+    } else if (changes->what != 0) {
         if (!exists(e))
             view(e->local, s, &f, e->now, &shown);
-        w->written(w->arg, exists(e) ? e : &shown, notes->had ? notes->what : NOTED_VALUE);
+        w->written(w->arg, exists(e) ? e : &shown, changes->had ? changes->what : CHANGED_VALUE);
     }
 }
 
 static void report(struct store_edit *e)
 {
-    const struct keep_notes *notes = &e->local->notes;
+    const struct keep_changes *changes = &e->local->keep_changes;
 
-    if (!notes->had || e->shard->keep.moves || !shows_kept(e))
+    if (!changes->had || e->shard->keep.moves || !shows_kept(e))
         report_unusual(e);
-    else if (notes->what != 0)
-        e->store->watcher.written(e->store->watcher.arg, e, notes->what);
+    else if (changes->what != 0)
+        e->store->watcher.written(e->store->watcher.arg, e, changes->what);
 }
 
 void keep_watch_end(struct store_edit *e)
@@ -312,7 +312,7 @@ static void report_move(void *arg, struct shard *s, const struct found *f, bool 
     if (was_kept)
         w->removed(w->arg, &e);
     else if (!is_hidden(s, f))
-        w->written(w->arg, &e, NOTED_VALUE);
+        w->written(w->arg, &e, CHANGED_VALUE);
 }
 
 enum keep_moves store_move_kept(struct store_local *local, instant now)

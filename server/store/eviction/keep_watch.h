@@ -12,18 +12,18 @@
 #include "server/store/store.h"
 
 /* What an edit has done to its key, as a combination of bits. */
-enum keep_note {
-    NOTED_HEAD = 1,  /* the expiry, the tags or the cas may have changed */
-    NOTED_BYTES = 2, /* a string or filter was changed in place */
-    NOTED_VALUE = 4, /* a value was stored or removed */
+enum keep_change {
+    CHANGED_HEAD = 1,  /* the expiry, the tags or the cas may have changed */
+    CHANGED_BYTES = 2, /* a string or filter was changed in place */
+    CHANGED_VALUE = 4, /* a value was stored or removed */
     /* The watcher itself sets these two. */
-    NOTED_STEPS = 8,     /* it has collected steps for this edit */
-    NOTED_EXPLAINED = 16 /* they explain NOTED_VALUE, too */
+    CHANGED_BY_STEPS = 8,       /* it has collected steps for this edit */
+    CHANGED_VALUE_BY_STEPS = 16 /* they explain CHANGED_VALUE, too */
 };
 
 /* Each store_local has these. */
-struct keep_notes {
-    uint8_t what; /* bits of enum keep_note, for the open edit */
+struct keep_changes {
+    uint8_t what; /* bits of enum keep_change, for the open edit */
     bool had;     /* the watcher knew the key when this edit began */
     /* The highest number of an uncommitted change that this thread has made or met. 0: none. */
     uint64_t seen;
@@ -32,7 +32,7 @@ struct keep_notes {
     void *writer;
     bool is_in_group, retains;
 };
-struct keep_notes *store_keep_notes(struct store_local *local);
+struct keep_changes *store_keep_changes(struct store_local *local);
 
 /* All functions except `unsettled` are called while the shard is locked. */
 struct keep_watcher {

@@ -169,9 +169,9 @@ static uint64_t awaited_by_read(const char *name)
     struct key key = store_key(rig.store, slice_of(name));
     struct store_peek peek;
 
-    store_keep_notes(rig.local)->seen = 0;
+    store_keep_changes(rig.local)->seen = 0;
     (void)store_look(rig.store, rig.local, &key, rig.now, true, &peek);
-    return store_keep_notes(rig.local)->seen;
+    return store_keep_changes(rig.local)->seen;
 }
 
 static void replies_wait_until_the_copy_is_gone(void **state)
@@ -180,7 +180,7 @@ static void replies_wait_until_the_copy_is_gone(void **state)
     put_copied(10);
     assert_int_equal(awaited_by_read("key"), 0);
     put("key", 20);
-    assert_int_equal(store_keep_notes(rig.local)->seen, CHANGE);
+    assert_int_equal(store_keep_changes(rig.local)->seen, CHANGE);
     assert_int_equal(awaited_by_read("key"), CHANGE);
     assert_int_equal(awaited_by_read("other"), 0);
 }
