@@ -195,11 +195,11 @@ static void lose_turn(struct worker *w, struct session *s)
 /* Finds the rule because of which a read waits: here, at the node of its key, or at one of several nodes. */
 static void count_hang_up(struct server *server, const struct session *s)
 {
-    const struct forward_notes *notes = queue_waits_long(s) ? queue_first(s)->notes : NULL;
+    const struct forward_extras *extras = queue_waits_long(s) ? queue_first(s)->extras : NULL;
     struct tally *tally = s->waiter.tally;
 
-    if (tally == NULL && notes != NULL && notes->reads && notes->has_miss)
-        tally = notes->miss.tally;
+    if (tally == NULL && extras != NULL && extras->reads && extras->has_miss)
+        tally = extras->miss.tally;
     if (tally == NULL && s->gather != NULL && s->yields)
         tally = s->gather->tally;
     if (tally != NULL || s->waiter.candidate_since_ms != 0)

@@ -272,26 +272,26 @@ static bool send(struct round *r, struct target *t, const struct entry *e, const
     struct exec *x = r->x;
     bool follows = before != NULL && !t->keeps_order, may_go = true;
     bool bundled = round_fits_bundle(x, t, e) && (!follows || before->ask == t->bundle);
-    struct forward_notes *notes = NULL;
+    struct forward_extras *extras = NULL;
     struct forward *f;
 
     if (follows && before->ask != t->bundle && !may_be_followed(before))
         return false;
     if (!bundled || read->ticket != 0 || protect_on(x))
-        notes = forward_prepare(x, e, key, read);
-    bundled = bundled && round_bundle_notes(x, t, e, notes);
+        extras = forward_prepare(x, e, key, read);
+    bundled = bundled && round_bundle_extras(x, t, e, extras);
     if (!bundled && !t->keeps_order) {
         round_flush(r, t);
         may_go = (!follows || may_be_followed(before)) &&
                  !(e->command->pushes && round_overtakes_write(r, t, false));
     }
     if (!may_go || (f = round_add(r, e, round_ask(r, t, bundled, kind->flags), t->node)) == NULL) {
-        if (notes != NULL && notes->has_miss)
-            remote_miss_end(x->worker, x->session, &notes->miss, notes->reads, (struct slice){0});
-        free(notes);
+        if (extras != NULL && extras->has_miss)
+            remote_miss_end(x->worker, x->session, &extras->miss, extras->reads, (struct slice){0});
+        free(extras);
         return false;
     }
-    f->notes = notes;
+    f->extras = extras;
     f->writes = kind->flags & CMD_WRITE;
     if (bundled)
         round_bundle(r, t, f, e, &e->request);

@@ -91,11 +91,11 @@ bool round_overtakes_write(struct round *r, const struct target *t, bool bundled
 
 /* Returns NULL if the round has too many nodes. */
 struct target *round_target(struct round *r, uint16_t node);
-/* Returns true if a request with one key could go into the target's bundle, unless its notes forbid it. */
+/* Returns true if a request with one key could go into the target's bundle, unless its extras forbid it. */
 bool round_fits_bundle(const struct exec *x, const struct target *t, const struct entry *e);
 /* Returns false if the request needs a frame of its own for a flag. Call it just before it is bundled. */
-bool round_bundle_notes(struct exec *x, const struct target *t, const struct entry *e,
-                        struct forward_notes *notes);
+bool round_bundle_extras(struct exec *x, const struct target *t, const struct entry *e,
+                         struct forward_extras *extras);
 /* Returns the ask for the next request, with one more user. Returns NULL if nothing can be sent. */
 struct ask *round_ask(struct round *r, struct target *t, bool bundled, uint32_t flags);
 /* These send the place `f`, which has got such an ask. `rq` is the request or its part. */

@@ -93,12 +93,12 @@ bool round_fits_bundle(const struct exec *x, const struct target *t, const struc
            (!x->session->binary || binary_is_well_formed(&e->request));
 }
 
-bool round_bundle_notes(struct exec *x, const struct target *t, const struct entry *e,
-                        struct forward_notes *notes)
+bool round_bundle_extras(struct exec *x, const struct target *t, const struct entry *e,
+                         struct forward_extras *extras)
 {
-    return notes == NULL || !notes->has_miss ||
+    return extras == NULL || !extras->has_miss ||
            (t->keeps_order &&
-            remote_miss_flag(x->worker, &notes->miss, notes->reads, key_slice(&e->key), t->node) == 0);
+            remote_miss_flag(x->worker, &extras->miss, extras->reads, key_slice(&e->key), t->node) == 0);
 }
 
 void round_bundle(struct round *r, struct target *t, struct forward *f, const struct entry *e,

@@ -143,8 +143,8 @@ static bool take_parts(struct round *r, const struct entry *e)
             continue;
         if ((f = round_add(r, e, round_ask(r, t, p.bundled, e->command->flags), t->node)) == NULL)
             return false;
-        if (tickets != 0 && (f->notes = calloc(1, sizeof *f->notes)) != NULL)
-            f->notes->near.ticket = tickets;
+        if (tickets != 0 && (f->extras = calloc(1, sizeof *f->extras)) != NULL)
+            f->extras->near.ticket = tickets;
         send_part(r, t, f, e, &p);
     }
     return r->x->session->queue != NULL;

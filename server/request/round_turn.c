@@ -33,9 +33,9 @@ static bool resume_request(struct round *r, struct target *t, struct forward *f,
         key_holder(x->worker, &key, entry_key_slot(e, &key)) != t->node ||
         (e->command->pushes && round_overtakes_write(r, t, bundled)))
         return false;
-    if (f->is_deferred && f->notes == NULL)
-        f->notes = forward_prepare(x, e, &key, &(struct near_read){.ticket = 0});
-    bundled = bundled && round_bundle_notes(x, t, e, f->notes);
+    if (f->is_deferred && f->extras == NULL)
+        f->extras = forward_prepare(x, e, &key, &(struct near_read){.ticket = 0});
+    bundled = bundled && round_bundle_extras(x, t, e, f->extras);
     if ((!t->keeps_order && (!bundled || e - r->first >= BATCH)) ||
         !round_replace_ask(f, round_ask(r, t, bundled, command_flags(e->command, &e->request))))
         return false;
@@ -167,8 +167,8 @@ static bool gather_parts(struct exec *x, const struct entry *e)
         if (f->writes && (end != CALL_ANSWERED || (f->nth == 0 && ask_has_failed_there(f->ask))))
             late_delete_begin(x, e, f);
         from = gather_adopt(x, g, f->ask, end, reply, end == CALL_LOST && !queue_is_overtaken(s->queue));
-        if (f->notes != NULL && from != FROM_OPEN)
-            g->parts[from]->tickets = f->notes->near.ticket;
+        if (f->extras != NULL && from != FROM_OPEN)
+            g->parts[from]->tickets = f->extras->near.ticket;
         for (uint32_t k = 0; k < g->keys; k++) {
             if (s->queue->steps[f->steps_at + k].place == s->queue->at)
                 g->from[k] = from;

@@ -47,24 +47,25 @@ static enum max_wait max_wait_of(const struct exec *x, const struct forward *f, 
 
 /* ---- sending ---- */
 
-struct forward_notes *forward_prepare(struct exec *x, const struct entry *e, const struct key *key,
-                                      const struct near_read *near)
+struct forward_extras *forward_prepare(struct exec *x, const struct entry *e, const struct key *key,
+                                       const struct near_read *near)
 {
-    struct forward_notes n = {.near = *near, .reads = !(flags_of(e) & CMD_WRITE)}, *notes;
+    struct forward_extras needed = {.near = *near, .reads = !(flags_of(e) & CMD_WRITE)}, *extras;
 
     if (x->asked == NULL && x->session->dialect == DIALECT_RESP && command_is_script(e->command))
         script_text_keep(x->worker, e->command, &e->request);
     if (x->asked == NULL)
-        n.puts_back = put_back_of(e->command, &e->request);
+        needed.puts_back = put_back_of(e->command, &e->request);
     if (key->data != NULL && protect_on(x))
-        n.has_miss = remote_miss_begin(x->worker, x->session, x->asked, e->command, key_slice(key), &n.miss);
-    if (n.puts_back == PUT_NOTHING && n.near.ticket == 0 && !n.has_miss)
+        needed.has_miss =
+            remote_miss_begin(x->worker, x->session, x->asked, e->command, key_slice(key), &needed.miss);
+    if (needed.puts_back == PUT_NOTHING && needed.near.ticket == 0 && !needed.has_miss)
         return NULL;
-    if ((notes = malloc(sizeof n)) != NULL)
-        *notes = n;
+    if ((extras = malloc(sizeof needed)) != NULL)
+        *extras = needed;
     else
         x->out->failed = true;
-    return notes;
+    return extras;
 }
 
 /* Sends the requests between MULTI and EXEC, and the keys that the client watches. */
@@ -112,8 +113,8 @@ static void send(struct exec *x, const struct forward *f, const struct entry *e,
         outage_limit_call(x, a, node, flags_of(e) & CMD_WRITE, a->deadline, &o);
     if (a->through && !f->of_one_key)
         o.hops = HOPS_BY_ANOTHER;
-    if (f->notes != NULL && f->notes->has_miss)
-        o.flags |= remote_miss_flag(x->worker, &f->notes->miss, f->notes->reads, key_slice(key), node);
+    if (f->extras != NULL && f->extras->has_miss)
+        o.flags |= remote_miss_flag(x->worker, &f->extras->miss, f->extras->reads, key_slice(key), node);
     if (is_transaction(e))
         o.flags |= remote_misses_flag_queue(x, node);
     else if (command_is_script(e->command))
@@ -481,7 +482,7 @@ enum forward_verdict forward_request(struct exec *x, struct entry *e, const stru
     }
     f->of_one_key = plan->of_one_key;
     if (is_new)
-        f->notes = forward_prepare(x, e, &key, &near);
+        f->extras = forward_prepare(x, e, &key, &near);
     if (stays_unsent(x, f, e, is_new) || !send_or_pause(x, f, e, &key, plan))
         return fail(x, e);
     queue_wait(x);

@@ -74,10 +74,10 @@ static inline bool forward_repeats(const struct exec *x, uint32_t flags)
 {
     return !(flags & CMD_WRITE) || ((flags & CMD_REPEATS) && !serving_is_strict(&x->server->serving));
 }
-/* Call it once before a request is sent. Returns its notes, or NULL if it needs none. `key` has no data if
+/* Call it once before a request is sent. Returns its extras, or NULL if it needs none. `key` has no data if
  * the request has not exactly one. `near` is what near_find() has noted. */
-struct forward_notes *forward_prepare(struct exec *x, const struct entry *e, const struct key *key,
-                                      const struct near_read *near);
+struct forward_extras *forward_prepare(struct exec *x, const struct entry *e, const struct key *key,
+                                       const struct near_read *near);
 /* Sends a request of the queue, which has an ask of its own, before its turn. `marks` is enum peer_marks. */
 void forward_send(struct exec *x, const struct forward *f, const struct entry *e, const struct key *key,
                   uint8_t marks);

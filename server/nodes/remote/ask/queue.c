@@ -121,13 +121,13 @@ static void end_round(struct session *s)
     free(q);
 }
 
-static void end_miss(struct session *s, const struct forward_notes *notes)
+static void end_miss(struct session *s, const struct forward_extras *extras)
 {
     struct slice reply;
 
     if (queue_reply(s, &reply) != CALL_ANSWERED)
         reply = (struct slice){0};
-    remote_miss_end(conn_of(s)->worker, s, &notes->miss, notes->reads, reply);
+    remote_miss_end(conn_of(s)->worker, s, &extras->miss, extras->reads, reply);
 }
 
 void queue_pop(struct session *s)
@@ -136,10 +136,10 @@ void queue_pop(struct session *s)
     const struct forward *f = &q->of[q->at];
 
     CHECK(q->at < q->len);
-    if (f->notes != NULL) {
-        if (f->notes->has_miss)
-            end_miss(s, f->notes);
-        free(f->notes);
+    if (f->extras != NULL) {
+        if (f->extras->has_miss)
+            end_miss(s, f->extras);
+        free(f->extras);
     }
     q->at++;
     ask_release(f->ask);
@@ -152,8 +152,8 @@ static void give_up_first(struct session *s)
 {
     const struct forward *f = queue_first(s);
 
-    if (f->notes != NULL)
-        put_back(conn_of(s)->worker, &f->ask->call, f->ask->reply, f->notes->puts_back, (uint8_t)s->db);
+    if (f->extras != NULL)
+        put_back(conn_of(s)->worker, &f->ask->call, f->ask->reply, f->extras->puts_back, (uint8_t)s->db);
     queue_pop(s);
 }
 
@@ -318,8 +318,8 @@ static inline bool give(struct exec *x, const struct forward *f)
     /* If this node has written the reply, the request was counted then. */
     if (x->session->dialect == DIALECT_RESP && f->of_one_key && f->ask->node != ROUTE_HERE)
         stats_count(&stats_of(x->worker->stats, f->row)->calls);
-    if (f->notes != NULL && f->notes->near.ticket != 0)
-        near_answered(x->worker, &f->notes->near, reply);
+    if (f->extras != NULL && f->extras->near.ticket != 0)
+        near_answered(x->worker, &f->extras->near, reply);
     ask_put(f->ask, reply, x->out);
     queue_pop(x->session);
     return true;
@@ -345,7 +345,7 @@ void queue_wait(struct exec *x)
     openly = a->waits_there && !a->call->hurried;
     s->parked = PARK_CALL;
     s->yields = openly && a->call->yields;
-    s->insists = f->notes != NULL && f->notes->has_miss && !remote_miss_may_block_itself(&f->notes->miss);
+    s->insists = f->extras != NULL && f->extras->has_miss && !remote_miss_may_block_itself(&f->extras->miss);
     /* CLIENT UNBLOCK finds the client through its struct push. */
     s->waits_by_wish = openly && (f->row->flags & CMD_BLOCKING) && push_of(x) != NULL;
     s->park_until = (instant){0};

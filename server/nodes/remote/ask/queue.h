@@ -15,7 +15,7 @@
 #include "server/nodes/remote/ask/remote_misses.h"
 
 /* What a few requests need when they end. */
-struct forward_notes {
+struct forward_extras {
     enum put_back puts_back; /* where to put an element back if the client disconnects */
     struct near_read near;   /* if it has a ticket, the reply may also answer other clients */
     bool reads, has_miss;    /* has_miss: `miss` is set */
@@ -33,9 +33,9 @@ struct forward {
     uint64_t begins, ends;
     const struct command *row;
     struct ask *ask;
-    struct forward_notes *notes; /* usually NULL */
-    uint16_t nth;                /* its number in a bundle, counted from 1; 0: the ask is its own */
-    bool of_one_key;             /* see struct plan */
+    struct forward_extras *extras; /* usually NULL */
+    uint16_t nth;                  /* its number in a bundle, counted from 1; 0: the ask is its own */
+    bool of_one_key;               /* see struct plan */
     enum forward_kind kind;
     /* Only set in a round: the steps of the whole request, and whether it may change their keys. */
     uint16_t steps_at, steps_end;
