@@ -327,9 +327,9 @@ static bool has_its_share(const redisReply *info, const struct before *b)
     double even = alive > 0 ? figure(info, "cluster_granules") / alive : b->granules;
     double held = figure(info, "cluster_granules_held");
     bool has_all = held > 0 && moves_nothing(info);
-    bool has_most = held >= (even < b->granules ? even : b->granules) * 3 / 4;
+    bool has_enough = held >= (even < b->granules ? even : b->granules) * 3 / 4;
 
-    return (has_all || has_most) && figure(info, "cluster_granules_pulling") == 0;
+    return (has_all || has_enough) && figure(info, "cluster_granules_pulling") == 0;
 }
 
 /* Returns true if the node has the weight 0, and so will get no keys. */
