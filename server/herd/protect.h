@@ -67,7 +67,7 @@ enum protect_verdict {
 };
 /* Call this if an ordinary read has found no value. If the key is in DATABASE_OF_NOTHING, its node does not
  * reply. Then the request may get an error without having waited. `strings` is false for a read of a
- * collection. It never gets PROTECT_STALE, because stale collections are not shown. */
+ * collection. Such a read never gets PROTECT_STALE, because stale collections are not shown. */
 enum protect_verdict protect_missed(struct exec *x, const struct key *key, struct store_edit *edit,
                                     bool strings);
 

@@ -211,6 +211,8 @@ struct links {
     uint32_t ending; /* number of links with `ends` */
     uint32_t gone;   /* number of links with `gone` */
     uint64_t keys;   /* value of link_demands() at the last check */
+    /* When links_probe_quiet() was last allowed to send probes. */
+    instant probed_quiet;
     /* The writes of broken links (rule 6), and the timer that checks them. */
     struct call *orphans;
     struct timer orphans_timer;
@@ -259,8 +261,8 @@ void links_keep(struct links *links);
 /* Keeps idle links ready for requests that cannot be repeated, like PUBLISH or the questions of a script:
  * connects failed links again, and renews vague estimates of clocks. Each worker calls this regularly. */
 void links_tick(struct links *links);
-/* Probes each link to a living member on which nothing has arrived since `from`. Returns true if there is
- * such a link. */
+/* Returns true if a link to a living member is up, but nothing has arrived on it since `from`. Such a link
+ * may only be idle, so this also probes it. */
 bool links_probe_quiet(struct links *links, instant from);
 /* Returns true if links_turn() has something to do. */
 static inline bool links_wait(const struct links *links)

@@ -20,6 +20,7 @@
 enum { KEPT = 8 /* number of links that are kept although no request needs them */ };
 enum { IDLE_RETRY_MAX_MS = 4000 };
 enum { CLOCK_WAIT_MS = 90000 /* so that the link to a busy node does not count as silent */ };
+enum { QUIET_PROBE_MS = 100 /* the pause between two probes of links_probe_quiet() */ };
 
 /* ---- finding a link ---- */
 
@@ -260,7 +261,14 @@ void links_keep(struct links *links)
         (void)links_to(links, (uint16_t)((routes->self + i) % count));
 }
 
-/* Each answer contains the other node's time. An empty CALL_IN has no effect, and waits for no script. */
+/* An empty CALL_IN has no effect, and waits for no script. */
+static void send_ping(struct worker *w, uint16_t member)
+{
+    (void)call_message(w, member, (struct slice){0},
+                       &(struct call_options){.kind = PEER_CALL_IN, .max_wait_ms = CLOCK_WAIT_MS});
+}
+
+/* Each answer contains the other node's time. */
 static void ask_for_time(struct link *l, uint16_t member)
 {
     struct worker *w = l->links->worker;
@@ -268,8 +276,7 @@ static void ask_for_time(struct link *l, uint16_t member)
     if (is_before(l->clock.heard, l->time_asked) && since(w->steady, l->time_asked).ms < CLOCK_WAIT_MS)
         return; /* the last question is still open */
     l->time_asked = w->steady;
-    (void)call_message(w, member, (struct slice){0},
-                       &(struct call_options){.kind = PEER_CALL_IN, .max_wait_ms = CLOCK_WAIT_MS});
+    send_ping(w, member);
 }
 
 /* A failed attempt delays the next one of a request, and may cause a suspicion or a warning. So without new
@@ -304,17 +311,21 @@ void links_tick(struct links *links)
 
 bool links_probe_quiet(struct links *links, instant from)
 {
-    const struct view *view = links->worker->routes.routes->view;
-    bool some = false;
+    struct worker *w = links->worker;
+    const struct view *view = w->routes.routes->view;
+    bool is_due = since(w->steady, links->probed_quiet).ms >= QUIET_PROBE_MS, some = false;
 
     for (struct link *l = links->by_node; l != NULL; l = l->hh.next) {
-        uint16_t member = l->met && l->heard_ms < from.ms ? view_find(view, &l->node) : NOBODY;
+        uint16_t member = link_is_up(l) && l->heard_ms < from.ms ? view_find(view, &l->node) : NOBODY;
 
-        if (view_lives(view, member)) {
-            ask_for_time(l, member);
-            some = true;
-        }
+        if (!view_lives(view, member))
+            continue;
+        some = true;
+        if (is_due)
+            send_ping(w, member);
     }
+    if (is_due)
+        links->probed_quiet = w->steady;
     return some;
 }
 
