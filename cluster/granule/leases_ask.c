@@ -35,7 +35,8 @@ bool cluster_heard_voters_since(const struct cluster *c, int64_t asked_us)
 
 /* A voter stops vouching for a holder when it grants the granule to another node. So a node that reaches no
  * majority asks for no new lease: it could not get one, and after a network outage, no items would be left.
- * When the majority is back, the holders ask first, then the standbys, and then all others. */
+ * When the majority is back, the holders ask first, then the standbys, and then all others. A node may
+ * declare a holder dead before it notices its own isolation, so a standby first needs new answers. */
 enum turn { TURN_NOBODY, TURN_HOLDERS, TURN_STANDBYS, TURN_ALL };
 
 static bool quorum_answers_for(const struct cluster *c, int64_t span_us)
@@ -64,12 +65,14 @@ static enum turn whose_turn(const struct cluster *c)
 static bool has_turn(struct cluster *c, unsigned g, enum turn turn)
 {
     const struct serving_lease *lease = &c->granules[g].lease;
+    const struct failover *failover = &c->granules[g].failover;
 
-    if (!lease_has_items(lease) && wait_for_late_holder(c, g))
+    if ((!lease_has_items(lease) && wait_for_late_holder(c, g)) ||
+        (lease_is_takeover(lease) && !cluster_heard_voters_since(c, failover->replica_found_us)))
         return false;
     if (turn == TURN_ALL || lease_runs(lease) || lease->state == LEASE_ASKS_WITH_FILE)
         return true;
-    if (lease_is_takeover(lease) && !c->granules[g].failover.claim.is_transfer)
+    if (lease_is_takeover(lease) && !failover->claim.is_transfer)
         return turn >= TURN_STANDBYS; /* also if the holder is back */
     return cluster_life(c, &holders_at(c->table, g)->holder) != HOLDER_DEAD && turn >= TURN_HOLDERS;
 }
@@ -147,7 +150,6 @@ unsigned leases_rest(const struct cluster *c, unsigned round)
 
     if (l->terms.sets.old != 0) /* a majority of each set is needed */
         return 0;
-
     for (unsigned s = 0; s < l->terms.voters; s++) {
         const struct voter_heard *heard = &l->heard[s];
 
