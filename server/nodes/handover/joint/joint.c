@@ -100,7 +100,11 @@ static bool is_out_of_reach(struct worker *w, uint16_t holder)
 
 bool joint_is_out_of_reach(struct worker *w)
 {
-    return w->routes.routes != NULL && is_out_of_reach(w, w->routes.routes->holders[0]);
+    const struct routes *r = w->routes.routes;
+
+    if (r == NULL)
+        return false;
+    return r->holders[0] == ROUTE_NOBODY ? routes_are_long_unserved(w) : is_out_of_reach(w, r->holders[0]);
 }
 
 /* ---- the keys of a request ---- */

@@ -45,8 +45,8 @@ uint16_t joint_place(struct worker *worker, uint8_t db, struct slice name, uint1
 /* Finds the joint node; ROUTE_NOBODY: there is none for a moment. Returns false if joint requests are turned
  * off. */
 bool joint_node(struct worker *worker, uint16_t *node);
-/* Returns true if the joint node lives, but this node has not reached it for a while. No node serves the keys
- * that are away then. */
+/* Returns true if this node has not reached the joint node for a while, or if there has long been none. No
+ * node serves the keys that are away then. */
 bool joint_is_out_of_reach(struct worker *worker);
 /* A request for a key of this node failed at the joint node. If that has the key no longer, it comes back. */
 void joint_recheck(struct exec *x, struct slice name);
