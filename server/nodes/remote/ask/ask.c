@@ -155,6 +155,16 @@ static bool has_stalled(const struct call *call, instant now)
            !call->parked && (call->through || link_path_is_poor(&call->link->path, now));
 }
 
+/* Time that a request has waited at a working node does not count. But on a detour, a cache request may just
+ * have waited behind an earlier one for the same silent node. */
+static bool gets_new_deadline(const struct ask *a, const struct call *call, const struct call_answer *answer,
+                              instant now)
+{
+    if (a->through && call->silence_ms != 0 && is_before(now, call->quits))
+        return false;
+    return a->waits_there && !a->cut_off && !call_peer_is_suspect(call, answer);
+}
+
 static void on_done(void *arg, struct call *call, const struct call_answer *answer)
 {
     struct ask *a = arg;
@@ -169,7 +179,7 @@ static void on_done(void *arg, struct call *call, const struct call_answer *answ
         wait_budget_charge_at(budget, call->began, w->steady, timeout);
     if (has_stalled(call, w->steady))
         wait_budget_charge_at(budget, call->began, w->steady, timeout);
-    if (a->waits_there && !a->cut_off && !call_peer_is_suspect(call, answer))
+    if (gets_new_deadline(a, call, answer, w->steady))
         a->deadline = after(w->steady, a->is_poll ? since(a->deadline, call->began) : timeout);
     if (a->through)
         budget->has_failed_detour = answer->end == CALL_LOST ||
