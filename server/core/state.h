@@ -260,6 +260,7 @@ struct server {
     _Atomic uint32_t hints;      /* number of failed deletes that will be repeated; remote/ask/hints.h */
     _Atomic uint32_t links;      /* number of connections from other nodes to cluster-link-port */
     _Atomic int64_t stall_from_ms, stall_until_ms; /* on the steady clock; see outage_note_stall() */
+    _Atomic int64_t found_mute_ms; /* when a worker last found that a node has fallen mute; link_path.h */
     /* The latest routes, pinned; NULL: there are none. See control/routes.h */
     _Atomic(const struct routes *) routes;
     pthread_mutex_t routes_lock; /* held while a thread pins `routes` */

@@ -14,6 +14,7 @@
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/lend.h"
 #include "server/nodes/remote/ask/outage.h"
+#include "server/nodes/remote/link/link_now.h"
 
 /* How long a script waits for a key that it has not declared. If this node has a copy of the key
  * (remote/ask/near.h), it cannot return the copy meanwhile, so the other node waits until the loan is over.
@@ -93,17 +94,19 @@ static uint64_t ask_and_await(struct bringing *b, struct question *questions)
 }
 
 /* Waits for the keys while the script runs. A command with many keys may need many answers, so its time
- * begins again with each batch that arrives. `ahead` may be NULL. */
+ * begins again with each batch that arrives. A home that keeps answering "later" may wait for a failed node
+ * itself, so it gets no more time than a mute one. `ahead` may be NULL. */
 static bool bring(struct bringing *b, const struct command *c, const struct request *rq,
                   struct read_ahead *ahead)
 {
     static const struct timespec pause = {.tv_nsec = 200 * 1000};
     struct exec *x = b->x;
     instant began = clock_steady();
+    int64_t early_ms = bring_ms(x) - link_now_max_mute_ms(x->worker);
 
     for (unsigned round = 0; b->answers && clock_ticks_ms() < b->until_ms; round++) {
         struct search s = {.x = x, .all = true, .now = true};
-        bool guesses = ahead != NULL && round == 0;
+        bool guesses = ahead != NULL && round == 0, is_last = clock_ticks_ms() >= b->until_ms - early_ms;
         uint64_t arrived;
 
         if (round > 1) /* the answer was "later" */
@@ -119,6 +122,8 @@ static bool bring(struct bringing *b, const struct command *c, const struct requ
             read_ahead_adapt(ahead, since(clock_steady(), began).ms, arrived);
         joint_call_back(x->worker);
         keys_each(x, c, rq, await_key, b);
+        if (is_last && arrived == 0 && !joint_serves(x, c, rq))
+            break;
     }
     outage_note_stall(x->server, began);
     return false;
@@ -367,7 +372,7 @@ static enum blocker script_blocker(const struct exec *x)
 {
     const struct routes *r = x->worker->routes.routes;
 
-    if (control_has_new_suspect(x->server->control, MOVES_MS) || outage_stall_may_repeat(x, (span){MOVES_MS}))
+    if (control_has_new_suspect(x->server->control, MOVES_MS) || outage_stall_is_likely(x, (span){MOVES_MS}))
         return BLOCKER_MOVES;
     if (r->moving_since.ms != 0 && since(x->steady, r->moving_since).ms < MOVES_MS &&
         (r->view->moving > 0 || gives_items(x)))
@@ -561,6 +566,7 @@ enum joint_bring joint_await_items(struct exec *x, const struct command *c, cons
                                    bool restarts)
 {
     struct awaiting a = {.x = x, .all = true};
+    instant began;
 
     if (!x->worker->routes.routes->pulls)
         return JOINT_BROUGHT;
@@ -572,8 +578,12 @@ enum joint_bring joint_await_items(struct exec *x, const struct command *c, cons
     if (restarts && joint_has_time(x) && start_again(x, (span){JOINT_LOOK_MS}))
         return JOINT_STARTS_AGAIN;
     a.now = a.all = true;
+    began = clock_steady();
     keys_each(x, c, rq, await_item, &a);
-    return a.all ? JOINT_BROUGHT : JOINT_FAILED;
+    if (a.all)
+        return JOINT_BROUGHT;
+    outage_note_stall(x->server, began);
+    return JOINT_FAILED;
 }
 
 bool joint_fetches(struct exec *x, struct slice name)

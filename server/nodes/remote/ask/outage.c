@@ -130,15 +130,16 @@ void outage_note_stall(struct server *server, instant began)
     server->stall_until_ms = now.ms;
 }
 
-bool outage_stall_may_repeat(const struct exec *x, span within)
+bool outage_stall_is_likely(const struct exec *x, span within)
 {
-    instant ended = {x->server->stall_until_ms};
+    int64_t stalled_ms = x->server->stall_until_ms, mute_ms = x->server->found_mute_ms;
+    instant sign = {MAX(stalled_ms, mute_ms)};
 
-    return ended.ms != 0 && since(x->steady, ended).ms < within.ms &&
-           links_probe_quiet(x->worker->links, ended);
+    return sign.ms != 0 && since(x->steady, sign).ms < within.ms && links_probe_quiet(x->worker->links, sign);
 }
 
-/* Returns how much of `max_ms` was left when this node read the request. That is at least one half. */
+/* Returns how much of `max_ms` was left when this node read the request, but at least the time for one try.
+ */
 static int64_t left_after_stall(const struct exec *x, instant deadline, int64_t max_ms)
 {
     int64_t began_ms = wait_budget_end(x, ask_wait_began(x->options, deadline), (span){0}).ms;
@@ -146,7 +147,7 @@ static int64_t left_after_stall(const struct exec *x, instant deadline, int64_t 
 
     if (stalled_ms <= 0 || began_ms > x->server->stall_until_ms + CONTROL_PING_MS)
         return max_ms;
-    return max_ms - MIN(stalled_ms, max_ms / 2);
+    return MAX(max_ms - stalled_ms, MIN(LAST_TRY_MS, max_ms));
 }
 
 instant outage_end(const struct exec *x, enum outage outage, enum max_wait max_wait, instant deadline)
@@ -202,14 +203,19 @@ static int64_t time_left_ms(const struct exec *x, instant deadline, bool writes,
 void outage_limit_call(const struct exec *x, const struct ask *a, uint16_t node, bool writes,
                        instant deadline, struct call_options *o)
 {
-    int64_t max_ms = silence_max_ms(x), left_ms = left_after_stall(x, deadline, max_ms);
-    int64_t ms = MAX(left_ms, LINK_SILENCE_MIN_MS);
-    const struct link *l = links_to(x->worker->links, node);
+    int64_t max_ms = silence_max_ms(x), ms = left_after_stall(x, deadline, max_ms);
+    struct link *l = links_to(x->worker->links, node);
     bool is_bad = a->through || link_is_bad(l);
     bool follows_detour = a->tries > 0 && a->node != node && a->version == x->worker->routes.routes->version;
 
     if (writes && a->end == CALL_REFUSED && !is_bad && !has_poor_path(x, l))
         return;
+    if (ms < max_ms && !is_bad) { /* after a stall, a node that answers pings may still resend a packet */
+        if (link_is_up(l) && link_path_mute_ms(l, x->steady) >= 2 * CONTROL_PING_MS)
+            max_ms = ms;
+        else
+            ms = MAX(ms, LINK_SILENCE_MIN_MS);
+    }
     if (is_bad || follows_detour || has_poor_path(x, l))
         ms = time_left_ms(x, deadline, writes, ms);
     if (!is_bad && !writes && ms > max_ms / 2)

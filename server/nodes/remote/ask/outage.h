@@ -62,8 +62,9 @@ uint32_t outage_max_silence_in_script(const struct exec *x);
 /* A script has waited in vain for another node since `began`. The cache requests that have queued up behind
  * it count this time as a part of their own wait. */
 void outage_note_stall(struct server *server, instant began);
-/* Returns true if such a wait has ended less than `within` ago, and a link of this worker has been silent
- * since then. Membership does not notice this fault if only the path between two nodes is cut. */
-bool outage_stall_may_repeat(const struct exec *x, span within);
+/* Returns true if such a wait has ended, or a node has fallen mute, less than `within` ago, and a link of
+ * this worker has been silent since then. Membership notices this much later, and not at all if only the path
+ * between two nodes is cut. */
+bool outage_stall_is_likely(const struct exec *x, span within);
 
 #endif

@@ -1,6 +1,7 @@
 #include "server/nodes/remote/link/call.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include <utlist.h>
 
@@ -507,7 +508,7 @@ bool call_is_silent(struct link *l, const struct call *c, instant now)
 static void look_for_silence(struct call *c, instant now)
 {
     instant next = after(now, (span){CONTROL_PING_MS}),
-            first = after(c->began, (span){c->silence_ms / FIRST_LOOK});
+            first = after(c->began, (span){MIN(c->silence_ms / FIRST_LOOK, LINK_PATH_FIRST_LOOK_MS)});
 
     if (c->silence_ms == 0 || c->parked)
         return;

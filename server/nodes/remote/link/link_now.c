@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <poll.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "server/core/state.h"
 #include "server/net/group_io.h"
@@ -119,6 +120,29 @@ static bool receive_some(struct link *l)
     }
 }
 
+int64_t link_now_max_mute_ms(const struct worker *w)
+{
+    enum { MARGIN_MS = 150 };
+    int64_t hold_ms = option_live(w->exec.options, cluster_hold_ms);
+    int64_t loan_ms = option_live(w->exec.options, cluster_lease_ms) / LEND_PART;
+
+    return MAX(hold_ms, loan_ms + MARGIN_MS);
+}
+
+/* If the node was mute before the script began to wait, that time counts, too, because other requests have
+ * been waiting since then. But it may just have returned, so it gets the time to answer one more ping. */
+static bool is_in_vain(struct link *l, const struct call *call, int64_t waited_ms)
+{
+    instant now = clock_steady();
+
+    if (call_is_silent(l, call, now))
+        return true;
+    if (waited_ms < CONTROL_PING_MS)
+        return false;
+    return link_path_mute_ms(l, now) >= link_now_max_mute_ms(l->links->worker) &&
+           waited_ms >= 3 * CONTROL_PING_MS;
+}
+
 bool link_answers_now(struct link *l, const struct call *call, int64_t max_ms)
 {
     int64_t until = clock_ticks_ms() + max_ms, left = max_ms;
@@ -134,9 +158,9 @@ bool link_answers_now(struct link *l, const struct call *call, int64_t max_ms)
         struct pollfd fd = {.fd = l->fd,
                             .events = (short)(POLLIN | (l->out.sent < l->out.len ? POLLOUT : 0))};
 
-        if (call_is_silent(l, call, clock_steady()))
+        if (is_in_vain(l, call, max_ms - left))
             break;
-        (void)poll(&fd, 1, call->silence_ms != 0 && left > CONTROL_PING_MS ? CONTROL_PING_MS : (int)left);
+        (void)poll(&fd, 1, (int)MIN(left, CONTROL_PING_MS));
         left = until - clock_ticks_ms();
     }
     l->links->worker->exec.now = script_time; /* no key may expire in the middle of a script */

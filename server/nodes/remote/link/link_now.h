@@ -9,8 +9,11 @@
 
 #include "server/nodes/remote/link/link.h"
 
+/* Returns for how long a node may be mute (link_path.h) before a script gives it up. All cache requests of
+ * this node wait with the script, so this is cluster-hold-ms, unless a loan (lend.h) takes longer. */
+int64_t link_now_max_mute_ms(const struct worker *w);
 /* Returns true if the call was answered in this time; its `done` was then called. Otherwise the call goes on.
- * The `silence_ms` of the call may end the wait earlier. */
+ * The wait ends earlier because of the call's `silence_ms`, or if the node has been mute for too long. */
 bool link_answers_now(struct link *link, const struct call *call, int64_t max_ms);
 /* Returns the bytes that were kept, and their number. The caller frees them, and handles them before all
  * bytes that arrive later. */

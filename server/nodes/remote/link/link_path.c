@@ -1,6 +1,7 @@
 #include "server/nodes/remote/link/link_path.h"
 
 #include <netinet/in.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 
 #include <linux/tcp.h>
@@ -23,6 +24,14 @@ static bool has_timed_out(const struct link *l)
            info.tcpi_retransmits > 0 && info.tcpi_snd_wnd > 0;
 }
 
+/* A request has waited for some time before its first ping. */
+static int64_t mute_ms(const struct link *l, instant now)
+{
+    if (l->path.unanswered_ms < CONTROL_PING_MS)
+        return 0;
+    return MIN(l->path.unanswered_ms + LINK_PATH_FIRST_LOOK_MS, now.ms - l->heard_ms);
+}
+
 const struct link_path *link_path_look(struct link *l, instant now)
 {
     const struct worker *w = l->links->worker;
@@ -38,5 +47,15 @@ const struct link_path *link_path_look(struct link *l, instant now)
     if (pings.is_lossy || (pings.round_trip_ms > hold_ms && pings.round_trip_ms > LINK_SILENCE_MIN_MS) ||
         has_timed_out(l))
         p->poor_until = after(now, (span){STAYS_POOR_MS});
+    if (l->state == LINK_UP && mute_ms(l, now) >= CONTROL_PING_MS && p->found_mute.ms <= l->heard_ms) {
+        p->found_mute = now;
+        w->server->found_mute_ms = now.ms;
+    }
     return p;
+}
+
+int64_t link_path_mute_ms(struct link *l, instant now)
+{
+    (void)link_path_look(l, now);
+    return mute_ms(l, now);
 }
