@@ -181,8 +181,8 @@ static enum dispatch_status answer(struct conn *c, struct dispatch_input *in)
     in->consumed = 0;
     in->wanted = 0;
     c->worker->serving = c;
-    withheld_note_seen(&c->worker->exec,
-                       NULL); /* the worker may have changed kept keys since its turn began */
+    /* The worker may have changed kept keys by itself since its turn began. */
+    withheld_note_seen(&c->worker->exec, NULL);
     if (conn_is_link(c))
         /* its requests may have to run alone, so replies must not wait for them */
         group_io_send(c->worker->group_io);
