@@ -1,5 +1,6 @@
 """A read times out while it is still in the buffer of a stalled link. The link recovers, and the write behind the read is
 executed. The read must not be repeated now, because it would see that write."""
+import world
 from machine import sleep
 
 SETUP = {"socket_buffer": 4096, "preempt_max": 0.0002, "options": {"keep": "kept:*"}}
@@ -11,6 +12,7 @@ def transaction(*request):
 
 
 def play(s):
+    world.keep_writes_whole()  # a read in the second piece of a pipeline would wait at its own node, not in the link
     s.until_voting()
     client, other_client = s.client(1), s.client(1)
     key, large = s.some_keys_of(2, 2, "kept:")
