@@ -38,5 +38,7 @@ for node in nodes:  # when this is answered, the node has received all earlier n
 for count, reader in enumerate(readers, 1):
     reader.close()
     until(f"reader {count} is counted", lambda: total("disconnected") == count)
+# A reader's own node counts it before the key's node has ended its wait.
+until("only the patient reader waits", lambda: total("parked_now") == 1)
 nodes[0]("SET", "page:1", "value")  # a writer's value needs no reload
 assert b"value" in patient.recv(100)
