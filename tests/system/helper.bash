@@ -89,6 +89,13 @@ freeze()
     done
 }
 
+# show_threads PID: prints what a process that seems to hang is doing. Only root may attach gdb on some systems.
+show_threads()
+{
+    ps -L -o pid,tid,stat,etime,time,wchan:24,comm -p "$1" || return 0
+    timeout 60 gdb -p "$1" -batch -ex 'thread apply all backtrace 12' 2>/dev/null | grep -E '^(Thread|#)' || true
+}
+
 # ended PID: waits until a process has ended, and returns its exit code.
 ended()
 {
@@ -396,7 +403,9 @@ stop_all()
     for pid in "${STARTED[@]}"; do
         kill -TERM "$pid" 2>/dev/null || continue
         kill -CONT "$pid" 2>/dev/null || true # the process may be frozen if a test has failed
-        eventually gone "$pid" || kill -KILL "$pid" 2>/dev/null
+        eventually gone "$pid" && continue
+        show_threads "$pid" >&2
+        kill -KILL "$pid" 2>/dev/null
     done
     return 0
 }
