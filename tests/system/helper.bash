@@ -72,6 +72,13 @@ gone()
     ! kill -0 "$1" 2>/dev/null
 }
 
+is_stopped()
+{
+    local stat
+
+    read -r stat 2>/dev/null <"/proc/$1/stat" && [[ ${stat##*) } == T* ]]
+}
+
 # On a busy machine, threads of a process may run for a while after its first thread has received the signal.
 is_frozen()
 {
@@ -273,11 +280,17 @@ start_cluster()
     done
     use 0
     eventually together "$n" && return
-    for ((i = 0; i < n; i++)); do # the logs do not say what a new cluster waits for
+    # The logs do not say what a new cluster waits for. tests/run prints only the first lines, so these are a summary.
+    (set -x; ! together "$n") 2>&1 | tail -n 4 | cut -c 1-200 >&2 # shows the condition that fails
+    for ((i = 0; i < n; i++)); do
+        answer_from "${PORTS[i]}" INFO cluster || true
+        echo "node $i:" $(grep -E '^cluster_(state|epoch|members_alive|granules_[a-z]+):' <<<"${SAID//$'\r'/}") \
+            "nodes:$(nodes_at "$i" | sort | cksum)" >&2
+    done
+    for ((i = 0; i < n; i++)); do
         if answer_from "${PORTS[i]}" INFO cluster; then echo "$SAID" >&2; fi
         if answer_from "${PORTS[i]}" CLUSTER NODES; then echo "$SAID" >&2; fi
     done
-    (set -x; together "$n") 2>&1 | tail -n 20 | cut -c 1-200 >&2 # shows the condition that fails
     return 1
 }
 
@@ -402,7 +415,9 @@ stop_all()
     fi
     for pid in "${STARTED[@]}"; do
         kill -TERM "$pid" 2>/dev/null || continue
-        kill -CONT "$pid" 2>/dev/null || true # the process may be frozen if a test has failed
+        # A failed test may leave a process frozen. Others must not get SIGCONT: if it arrives while LeakSanitizer
+        # stops the threads of an ending process, that process hangs.
+        if is_stopped "$pid"; then kill -CONT "$pid" 2>/dev/null || true; fi
         eventually gone "$pid" && continue
         show_threads "$pid" >&2
         kill -KILL "$pid" 2>/dev/null
