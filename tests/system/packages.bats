@@ -152,7 +152,11 @@ in_a_checkout()
     local package
 
     # Without apt-get, the target lists the packages.
-    wanted() { make -C "$CORRAL_ROOT" -n -o all -o run -o check -o test -o test-all ONLY= DEPS= deps "$@" | grep 'echo "  '; }
+    wanted()
+    {
+        make -C "$CORRAL_ROOT" -n -o all -o run -o check -o test -o test-all ONLY= DEPS= deps "$@" |
+            grep -E 'echo "  (to|other) '
+    }
     [ -e "$CORRAL_ROOT/config.mk" ] || skip "this tree is not configured"
     wanted run lab check >"$BATS_TEST_TMPDIR/run"
     wanted run test >"$BATS_TEST_TMPDIR/test"
