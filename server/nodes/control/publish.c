@@ -248,9 +248,21 @@ static const struct routes *pin_before(const struct control *c)
     return c->before_closing != NULL ? routes_pin(c->before_closing) : routes_pin_current(c->server);
 }
 
+/* Returns true if a running batch may serve a granule that `next` does not serve here. Once all workers use
+ * the closed routes, earlier ones no longer count. */
+static bool may_serve_more(const struct control *c, const struct routes *before, const struct routes *next)
+{
+    bool all_use_closed = c->before_closing != NULL && routes_are_followed(c->server);
+
+    /* only this thread replaces the routes */
+    return routes_have_more(all_use_closed ? atomic_load(&c->server->routes) : before, next);
+}
+
 /* Publishes the routes `r`. Takes over the pins of `before` and `r`. */
 static void put_in_place(struct control *c, const struct routes *before, struct routes *r)
 {
+    bool revokes;
+
     if (before != NULL && before->view->epoch == r->view->epoch)
         r->since = before->since;
     count_changes(before, r);
@@ -258,10 +270,11 @@ static void put_in_place(struct control *c, const struct routes *before, struct 
     hooks.before_routes(c->server, before, r);
     if (c->server->standby != NULL)
         standbys_before_routes(c);
+    revokes = may_serve_more(c, before, r);
     routes_unpin(&c->before_closing);
     /* only this thread replaces routes, so `r` stays valid until then */
     c->straggles = !routes_publish(c->server, r);
-    if (c->straggles && routes_have_more(before, r)) {
+    if (c->straggles && revokes) {
         c->serves_revoked = true;
         serving_lapsed(&c->server->serving);
     }
