@@ -58,7 +58,8 @@ def workers():
     jobs = [value(1000) for _ in range(100)]
     ask("RPUSH", key("queue"), *jobs * 4)
     ask("SADD", key("set"), *jobs)
-    ask.pipeline([("XADD", key("stream"), "*", "job", job) for job in jobs * 10])
+    # Short entries: a large reply may count as used memory for 100 ms, and the next story would fill too little.
+    ask.pipeline([("XADD", key("stream"), "*", "job", i) for i in range(1000)])
     ask("XGROUP", "CREATE", key("stream"), "group", 0)
     waiting = connect()
     fill()
