@@ -122,7 +122,8 @@ static void begin(struct cluster *c, unsigned g, const struct claim *claim)
     failover->claim.since_us = cluster_now(c);
     failover->offer = (struct claim){0};
     granule_activate(c, g);
-    serving_lease_take_over(&c->leases->terms, lease, &failover->claim.manifest_entry.data_epoch);
+    serving_lease_take_over(&c->leases->terms, lease, &failover->claim.manifest_entry.data_epoch,
+                            failover->claim.since_us);
 }
 
 /* Returns true if the holder is dead, but may still return with its items. */
@@ -178,12 +179,12 @@ bool failover_decide(struct cluster *c, unsigned g)
 /* This node may once have had items with a higher data epoch, which no majority has learnt. It must not use a
  * lower one, so it claims the transferred granule through the failover path, as a recipient's standby
  * would. */
-bool failover_receive(struct cluster *c, unsigned g, const struct data_epoch *transfer)
+bool failover_receive(struct cluster *c, unsigned g, const struct data_epoch *transfer, int64_t now)
 {
     struct serving_lease *lease = &c->granules[g].lease;
 
     granule_activate(c, g);
-    if (serving_lease_receive(lease, LEASE_ASKS_WITH_ITEMS, transfer)) {
+    if (serving_lease_receive(lease, LEASE_ASKS_WITH_ITEMS, transfer, now)) {
         c->granules[g].failover.transfer = *transfer;
         return true;
     }
@@ -372,8 +373,9 @@ static bool accepts_replica(struct cluster *c, const struct grant_item *item)
     if (c->granules[g].pull != PULL_AWAITS_OFFER || !is_dead(c, &c->granules[g].source) ||
         item->mark < c->hooks.fence_count(c->hooks.owner, &c->granules[g].source))
         return false;
-    if (lease->state == LEASE_IDLE ? !serving_lease_receive(lease, LEASE_ASKS_WITH_ITEMS, &item->data_epoch)
-                                   : data_epoch_compare(&failover->transfer, &item->data_epoch) != 0)
+    if (lease->state == LEASE_IDLE
+            ? !serving_lease_receive(lease, LEASE_ASKS_WITH_ITEMS, &item->data_epoch, cluster_now(c))
+            : data_epoch_compare(&failover->transfer, &item->data_epoch) != 0)
         return false;
     cluster_changed(c, CLUSTER_CLAIMED, NULL);
     leases_soon(c);

@@ -103,7 +103,7 @@ void cluster_recall(struct cluster *c, struct cluster_kept *kept, uint32_t *item
 
         granule_activate(c, g);
         if (data_epoch->number > 0 &&
-            serving_lease_receive(&c->granules[g].lease, LEASE_ASKS_WITH_FILE, data_epoch))
+            serving_lease_receive(&c->granules[g].lease, LEASE_ASKS_WITH_FILE, data_epoch, 0))
             items_id[g] = l->items_id[g] = c->granules[g].lease.items_id;
     }
 }

@@ -107,15 +107,16 @@ void leases_tell_data_epochs(struct cluster *c, const struct message_sender *fro
 void leases_take_data_epochs(struct cluster *c, const struct message_sender *from,
                              const struct grant_message *m)
 {
+    int64_t now = c->leases->round_us = cluster_now(c);
+
     for (unsigned i = 0; i < m->count; i++) {
         struct grant_item item = grant_message_item(m, i);
         const struct node_process *donor = leases_donor(c, item.granule);
         if (!node_id_equals(&donor->id, &from->id) || cluster_life(c, donor) == HOLDER_UNKNOWN)
             continue;
-        if (item.data_epoch.number == 0 || !failover_receive(c, item.granule, &item.data_epoch))
+        if (item.data_epoch.number == 0 || !failover_receive(c, item.granule, &item.data_epoch, now))
             leases_begin_empty(c, item.granule);
     }
-    c->leases->round_us = cluster_now(c);
 }
 
 /* Asks each donor for the data epochs of the granules that it has transferred to this node. */

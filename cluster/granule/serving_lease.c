@@ -149,20 +149,22 @@ void serving_lease_begin(const struct serving_lease_terms *terms, struct serving
 }
 
 void serving_lease_take_over(const struct serving_lease_terms *terms, struct serving_lease *lease,
-                             const struct data_epoch *copied)
+                             const struct data_epoch *copied, int64_t now)
 {
     rise(&lease->highest, copied);
     ask_for(lease, LEASE_ASKS_WITH_REPLICA,
             (struct data_epoch){.number = lease->highest.number + 1, .founder = terms->self});
     lease->copied = *copied;
+    lease->asks_from_us = now;
 }
 
 bool serving_lease_receive(struct serving_lease *lease, enum granule_state state,
-                           const struct data_epoch *data_epoch)
+                           const struct data_epoch *data_epoch, int64_t now)
 {
     if (lease_runs(lease) || data_epoch_compare(data_epoch, &lease->had) <= 0)
         return false;
     ask_for(lease, state, *data_epoch);
+    lease->asks_from_us = now;
     return true;
 }
 
@@ -205,8 +207,7 @@ void serving_lease_raise_epoch(const struct serving_lease_terms *terms, struct s
     }
 }
 
-/* Works like a transfer from this node to itself. So a release or an answer that arrives late cannot affect
- * the new data epoch. */
+/* Works like a transfer to this node itself, so a late release or grant cannot affect the new data epoch. */
 struct data_epoch serving_lease_release(struct serving_lease *lease)
 {
     struct data_epoch released = lease->data_epoch, next = released, former = lease->former;
@@ -311,8 +312,8 @@ bool serving_lease_answered(const struct serving_lease_terms *terms, struct serv
     CHECK(voter < terms->voters);
     serving_lease_lapse(terms, lease, now);
     rise(&lease->highest, &reply->data_epoch);
-    if (lease->state == LEASE_IDLE || is_late(terms, answer, asked_us, now) ||
-        is_for_other_epoch(terms, lease, reply))
+    if (lease->state == LEASE_IDLE || asked_us < lease->asks_from_us ||
+        is_late(terms, answer, asked_us, now) || is_for_other_epoch(terms, lease, reply))
         return false;
     *answer = (struct lease_answer){
         .asked_us = asked_us, .mark = reply->mark, .vouches = reply->vouches, .revouches = reply->revouches};

@@ -75,6 +75,7 @@ struct serving_lease {
     struct data_epoch former;
     /* Number of leases so far. A reply is valid only under the lease in which its request was executed. */
     uint32_t count;
+    int64_t asks_from_us; /* start of the last transfer or takeover; earlier questions do not count */
     int64_t undecided_us; /* since when the caller waits for absent voters (leases_wait.c); 0: it does not */
 };
 
@@ -107,10 +108,11 @@ void serving_lease_begin(const struct serving_lease_terms *, struct serving_leas
 /* Asks the voters for a granule of which this node has a replica. `copied` is the data epoch of that replica.
  * Must not be called during a lease. */
 void serving_lease_take_over(const struct serving_lease_terms *, struct serving_lease *,
-                             const struct data_epoch *copied);
+                             const struct data_epoch *copied, int64_t now_us);
 /* Asks the voters for a granule that another process has handed over, directly (LEASE_ASKS_WITH_ITEMS) or in
  * a file. Returns false if this node already serves the granule, or if the offer is outdated. */
-bool serving_lease_receive(struct serving_lease *, enum granule_state, const struct data_epoch *);
+bool serving_lease_receive(struct serving_lease *, enum granule_state, const struct data_epoch *,
+                           int64_t now_us);
 /* Transfers the items to another node. Returns the data epoch for which the recipient has to ask; number 0:
  * there are no items. The caller must not send it before the whole node has stopped serving the granule. */
 struct data_epoch serving_lease_give(struct serving_lease *);

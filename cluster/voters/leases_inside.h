@@ -280,7 +280,7 @@ void failover_won(struct cluster *, unsigned granule);
 /* Returns true if this node claims the granule with a replica of which it already serves a part. */
 bool failover_claims_rest(const struct cluster *, unsigned granule);
 /* Like serving_lease_receive(), for the answer of a living donor. */
-bool failover_receive(struct cluster *, unsigned granule, const struct data_epoch *);
+bool failover_receive(struct cluster *, unsigned granule, const struct data_epoch *, int64_t now_us);
 /* Sends the offers. Returns true if the next round should follow soon. */
 bool failover_round(struct cluster *);
 void failover_message(struct cluster *, const struct message_sender *from, const struct grant_message *);

@@ -3,8 +3,6 @@
  *
  * A node asks the voters of a new record at once. As a voter itself, it first writes the record to the disk,
  * and answers by the old record until then. */
-#include "server/base/check.h"
-
 #include "cluster/voters/leases_inside.h"
 
 /* ---- the voters ------------------------------------------------------------- */

@@ -60,7 +60,7 @@ static void check_serving_lease(const struct grant_message *m)
                                 .data_epoch = item.data_epoch,
                                 .mark = item.mark};
         struct serving_lease t = {0};
-        serving_lease_receive(&t, LEASE_ASKS_WITH_ITEMS, &item.data_epoch);
+        serving_lease_receive(&t, LEASE_ASKS_WITH_ITEMS, &item.data_epoch, m->asked_us);
         serving_lease_answered(&terms, &t, 0, m->asked_us, &a, m->asked_us);
         serving_lease_check(&terms, &t);
         serving_lease_drop(&t);

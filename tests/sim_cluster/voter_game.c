@@ -331,7 +331,8 @@ static void take_transfer(struct game *g, const struct letter *l)
 
     if (g->mistake == TRANSFER_TWICE)
         n->serving_lease.had = n->serving_lease.data_epoch;
-    if (!serving_lease_receive(&n->serving_lease, LEASE_ASKS_WITH_ITEMS, &l->data_epoch))
+    if (!serving_lease_receive(&n->serving_lease, LEASE_ASKS_WITH_ITEMS, &l->data_epoch,
+                               clock_now(g, &n->clock)))
         return;
     keep_marks(g, n, &was);
     copy_ends(n);
@@ -478,7 +479,7 @@ void game_takes_over(struct game *g, unsigned node)
     if (lease_runs(&n->serving_lease) || n->copy.session == 0 || n->copy.data_epoch.number == 0)
         return;
     SAY("node %u asks with a copy of data epoch %d", node, (int)n->copy.data_epoch.number);
-    serving_lease_take_over(&n->terms, &n->serving_lease, &n->copy.data_epoch);
+    serving_lease_take_over(&n->terms, &n->serving_lease, &n->copy.data_epoch, clock_now(g, &n->clock));
     n->copy.named = n->copy.session;
     copy_ends(n);
     n->value = 0;
@@ -837,7 +838,8 @@ void game_resumes_node(struct game *g, unsigned node)
         game_writes(g, node);
     data_epoch = serving_lease_save(&n->serving_lease);
     start_node(g, node, n->list);
-    if (data_epoch.number > 0 && serving_lease_receive(&n->serving_lease, LEASE_ASKS_WITH_ITEMS, &data_epoch))
+    if (data_epoch.number > 0 &&
+        serving_lease_receive(&n->serving_lease, LEASE_ASKS_WITH_ITEMS, &data_epoch, 0))
         n->value = value;
 }
 

@@ -396,7 +396,7 @@ static void items_are_served_again_if_most_vouch(void **state)
      * here are outdated. */
     given = serving_lease_give(&t);
     given.transfers++;
-    assert_true(serving_lease_receive(&t, LEASE_ASKS_WITH_ITEMS, &given));
+    assert_true(serving_lease_receive(&t, LEASE_ASKS_WITH_ITEMS, &given, now));
     assert_int_not_equal(t.items_id, items_id);
 }
 
@@ -513,6 +513,82 @@ static void the_refusal_of_an_overtaken_request_does_not_end_the_lease(void **st
     assert_true(voter_ask(&voters[0], ALICE, &overtaken, now).is_withheld);
 }
 
+/* Bob was cut off, took Alice for dead, and has claimed her granule with an outdated replica. He has given
+ * up, but the refusals are still on their way. */
+struct failed_claim {
+    struct serving_lease holder, standby;
+    struct grant_reply refusals[VOTERS];
+    int64_t asked_us;
+};
+
+static void raise_epoch(struct serving_lease *holder)
+{
+    serving_lease_raise_epoch(&alice, holder);
+    for (unsigned v = 0; v < VOTERS; v++)
+        hears(&alice, holder, v);
+}
+
+static struct failed_claim fail_to_claim(void)
+{
+    struct failed_claim f = {.asked_us = now};
+
+    serving_lease_begin(&alice, &f.holder);
+    for (unsigned i = 0; i < 2 * VOTERS; i++)
+        hears(&alice, &f.holder, i % VOTERS);
+    serving_lease_take_over(&bob, &f.standby, &f.holder.data_epoch, now);
+    raise_epoch(&f.holder);
+    for (unsigned v = 0; v < VOTERS; v++) {
+        struct grant_request claim = serving_lease_question(&bob, &f.standby, 0, v, now);
+
+        f.refusals[v] = voter_ask(&voters[v], BOB, &claim, now);
+        assert_false(f.refusals[v].granted || f.refusals[v].is_withheld);
+    }
+    serving_lease_drop(&f.standby);
+    now++;
+    return f;
+}
+
+static void assert_serves_despite_refusals(struct failed_claim *f)
+{
+    for (unsigned v = 0; v < VOTERS; v++)
+        serving_lease_answered(&bob, &f->standby, v, f->asked_us, &f->refusals[v], now);
+    assert_int_equal(serving_lease_advice(&bob, &f->standby, now), SERVING_LEASE_GO_ON);
+    assert_true(!hears(&bob, &f->standby, 0) && hears(&bob, &f->standby, 1));
+}
+
+static void late_refusals_do_not_count_against_a_transfer(void **state)
+{
+    struct failed_claim f = fail_to_claim();
+    struct data_epoch transfer = serving_lease_give(&f.holder);
+
+    (void)state;
+    assert_true(serving_lease_receive(&f.standby, LEASE_ASKS_WITH_ITEMS, &transfer, now));
+    assert_serves_despite_refusals(&f);
+}
+
+static void late_refusals_do_not_count_after_a_fence_of_the_recipient(void **state)
+{
+    struct failed_claim f = fail_to_claim();
+    struct data_epoch transfer = serving_lease_give(&f.holder);
+
+    (void)state;
+    assert_true(serving_lease_receive(&f.standby, LEASE_ASKS_WITH_ITEMS, &transfer, now));
+    (void)serving_lease_release(&f.standby);
+    assert_serves_despite_refusals(&f);
+}
+
+static void late_refusals_do_not_count_against_a_better_claim(void **state)
+{
+    struct failed_claim f = fail_to_claim();
+    struct data_epoch transfer;
+
+    (void)state;
+    raise_epoch(&f.holder);
+    transfer = serving_lease_give(&f.holder);
+    serving_lease_take_over(&bob, &f.standby, &transfer, now);
+    assert_serves_despite_refusals(&f);
+}
+
 static void a_transfer_is_taken_once(void **state)
 {
     struct serving_lease from = {0}, to = {0};
@@ -526,13 +602,13 @@ static void a_transfer_is_taken_once(void **state)
         hears(&alice, &from, i % 3);
     transfer = serving_lease_give(&from);
     assert_true(transfer.transfers == 1 && !lease_runs(&from) && from.data_epoch.number == 0);
-    assert_true(serving_lease_receive(&to, LEASE_ASKS_WITH_ITEMS, &transfer));
+    assert_true(serving_lease_receive(&to, LEASE_ASKS_WITH_ITEMS, &transfer, now));
     hears(&bob, &to, 0);
     assert_true(hears(&bob, &to, 1)); /* at once, and with all items */
-    assert_false(serving_lease_receive(&to, LEASE_ASKS_WITH_ITEMS, &transfer));
+    assert_false(serving_lease_receive(&to, LEASE_ASKS_WITH_ITEMS, &transfer, now));
     serving_lease_drop(&to);
-    assert_false(serving_lease_receive(&to, LEASE_ASKS_WITH_ITEMS, &transfer));
-    assert_false(serving_lease_receive(&from, LEASE_ASKS_WITH_ITEMS, &transfer));
+    assert_false(serving_lease_receive(&to, LEASE_ASKS_WITH_ITEMS, &transfer, now));
+    assert_false(serving_lease_receive(&from, LEASE_ASKS_WITH_ITEMS, &transfer, now));
     serving_lease_begin(&bob, &to);
     assert_true(to.data_epoch.number == transfer.number + 1 && !lease_has_items(&to));
 }
@@ -547,9 +623,9 @@ static void a_transfer_is_taken_by_who_had_wanted_it(void **state)
     (void)state;
     serving_lease_begin(&bob, &t);
     assert_true(data_epoch_compare(&transfer, &t.data_epoch) < 0);
-    assert_true(serving_lease_receive(&t, LEASE_ASKS_WITH_ITEMS, &transfer));
+    assert_true(serving_lease_receive(&t, LEASE_ASKS_WITH_ITEMS, &transfer, now));
     serving_lease_drop(&t);
-    assert_false(serving_lease_receive(&t, LEASE_ASKS_WITH_ITEMS, &transfer));
+    assert_false(serving_lease_receive(&t, LEASE_ASKS_WITH_ITEMS, &transfer, now));
 }
 
 static void advice(void **state)
@@ -604,6 +680,9 @@ int main(void)
                                        TEST(saved_items_have_the_data_epoch_that_most_voters_know),
                                        TEST(answers_that_do_not_count),
                                        TEST(the_refusal_of_an_overtaken_request_does_not_end_the_lease),
+                                       TEST(late_refusals_do_not_count_against_a_transfer),
+                                       TEST(late_refusals_do_not_count_after_a_fence_of_the_recipient),
+                                       TEST(late_refusals_do_not_count_against_a_better_claim),
                                        TEST(a_transfer_is_taken_once),
                                        TEST(a_transfer_is_taken_by_who_had_wanted_it),
                                        TEST(advice)};
