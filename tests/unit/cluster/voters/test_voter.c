@@ -513,8 +513,8 @@ static void the_refusal_of_an_overtaken_request_does_not_end_the_lease(void **st
     assert_true(voter_ask(&voters[0], ALICE, &overtaken, now).is_withheld);
 }
 
-/* Bob was cut off, took Alice for dead, and has claimed her granule with an outdated replica. He has given
- * up, but the refusals are still on their way. */
+/* A standby was cut off, took the holder for dead, and has claimed its granule with an outdated replica. It
+ * has given up, but the refusals are still on their way. */
 struct failed_claim {
     struct serving_lease holder, standby;
     struct grant_reply refusals[VOTERS];
