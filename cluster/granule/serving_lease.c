@@ -4,8 +4,7 @@
 
 #include "server/base/check.h"
 
-/* The clock here may be too slow, and the clock of the voter too fast. So the time is shorter by both
- * errors. */
+/* Subtracts the drift twice: the clock here may be too slow, and the clock of the voter too fast. */
 int64_t serving_lease_span(int64_t lease_us)
 {
     return lease_us - 2 * (lease_us / VOTER_DRIFT);
@@ -294,13 +293,14 @@ static bool may_grant_later(const struct serving_lease *lease, const struct gran
     return !lease_is_takeover(lease) || data_epoch_covers(&lease->copied, &reply->data_epoch);
 }
 
-/* A request for a raised epoch may overtake an earlier one, which the voter then refuses. */
+/* A request for a raised epoch may overtake an earlier one. The refusal then names one of the raises. */
 static bool is_for_other_epoch(const struct serving_lease_terms *terms, const struct serving_lease *lease,
-                               const struct grant_reply *reply)
+                               const struct grant_reply *reply, int order)
 {
-    if (data_epoch_compare(&reply->data_epoch, &lease->data_epoch) != 0)
-        return reply->granted;
-    return !reply->granted && reply->data_epoch.founder == terms->self && reply->data_epoch.transfers == 0;
+    const struct data_epoch *named = &reply->data_epoch;
+    bool is_recent = order == 0 || (lease->former.number > 0 && named->number > lease->former.number);
+
+    return reply->granted ? order != 0 : is_recent && named->founder == terms->self && named->transfers == 0;
 }
 
 bool serving_lease_answered(const struct serving_lease_terms *terms, struct serving_lease *lease,
@@ -313,7 +313,7 @@ bool serving_lease_answered(const struct serving_lease_terms *terms, struct serv
     serving_lease_lapse(terms, lease, now);
     rise(&lease->highest, &reply->data_epoch);
     if (lease->state == LEASE_IDLE || asked_us < lease->asks_from_us ||
-        is_late(terms, answer, asked_us, now) || is_for_other_epoch(terms, lease, reply))
+        is_late(terms, answer, asked_us, now) || is_for_other_epoch(terms, lease, reply, order))
         return false;
     *answer = (struct lease_answer){
         .asked_us = asked_us, .mark = reply->mark, .vouches = reply->vouches, .revouches = reply->revouches};

@@ -75,7 +75,7 @@ struct serving_lease {
     struct data_epoch former;
     /* Number of leases so far. A reply is valid only under the lease in which its request was executed. */
     uint32_t count;
-    int64_t asks_from_us; /* start of the last transfer or takeover; earlier questions do not count */
+    int64_t asks_from_us; /* time of the last transfer or takeover; earlier questions are void */
     int64_t undecided_us; /* since when the caller waits for absent voters (leases_wait.c); 0: it does not */
 };
 

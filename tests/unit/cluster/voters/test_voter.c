@@ -513,6 +513,25 @@ static void the_refusal_of_an_overtaken_request_does_not_end_the_lease(void **st
     assert_true(voter_ask(&voters[0], ALICE, &overtaken, now).is_withheld);
 }
 
+static void such_a_refusal_does_not_end_the_lease_after_a_second_raise(void **state)
+{
+    struct serving_lease t = {0};
+    struct grant_request overtaken;
+    struct grant_reply refusal;
+
+    (void)state;
+    serving_lease_begin(&alice, &t);
+    assert_true(!hears(&alice, &t, 0) && hears(&alice, &t, 1));
+    overtaken = serving_lease_question(&alice, &t, 0, 0, now);
+    serving_lease_raise_epoch(&alice, &t);
+    hears(&alice, &t, 0);
+    refusal = voter_ask(&voters[0], ALICE, &overtaken, now);
+    assert_false(refusal.granted || refusal.is_withheld);
+    serving_lease_raise_epoch(&alice, &t);
+    serving_lease_answered(&alice, &t, 0, now, &refusal, now);
+    assert_true(lease_runs(&t));
+}
+
 /* A standby was cut off, took the holder for dead, and has claimed its granule with an outdated replica. It
  * has given up, but the refusals are still on their way. */
 struct failed_claim {
@@ -680,6 +699,7 @@ int main(void)
                                        TEST(saved_items_have_the_data_epoch_that_most_voters_know),
                                        TEST(answers_that_do_not_count),
                                        TEST(the_refusal_of_an_overtaken_request_does_not_end_the_lease),
+                                       TEST(such_a_refusal_does_not_end_the_lease_after_a_second_raise),
                                        TEST(late_refusals_do_not_count_against_a_transfer),
                                        TEST(late_refusals_do_not_count_after_a_fence_of_the_recipient),
                                        TEST(late_refusals_do_not_count_against_a_better_claim),
