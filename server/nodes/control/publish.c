@@ -249,7 +249,7 @@ static const struct routes *pin_before(const struct control *c)
 }
 
 /* Returns true if a running batch may serve a granule that `next` does not serve here. Once all workers use
- * the closed routes, earlier ones no longer count. */
+ * the closed routes, the routes from before the closing no longer count. */
 static bool may_serve_more(const struct control *c, const struct routes *before, const struct routes *next)
 {
     bool all_use_closed = c->before_closing != NULL && routes_are_followed(c->server);
