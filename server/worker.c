@@ -571,8 +571,8 @@ static bool waits_for_replies(const struct worker *w)
     return false;
 }
 
-/* Closes each client's connection together with the reply to its next request. So the client sees both at
- * once, and sends its next request to another node. If a client sends nothing for LAST_CALL_MS, it is
+/* Closes each client's connection together with the reply to its current or next request. So the client sees
+ * both at once, and sends its next request to another node. If a client sends nothing for LAST_CALL_MS, it is
  * unlikely that it sends a request at the very moment in which its connection is closed. */
 static void call_last(struct worker *w)
 {

@@ -73,6 +73,7 @@ struct conn {
     struct conn *shaking_next, *shaking_prev;
     bool shaking;
     bool is_request;   /* a forwarded request of another node, which has no socket */
+    bool has_replied;  /* only during the last call: it has a reply with which it can be closed */
     bool finishing;    /* the node is stopping, but still answers requests that it has read */
     bool asked_all;    /* `finishing`, and all bytes that the client had sent by then are read */
     bool has_sent_all; /* `asked_all`, and the client has closed its sending side */
@@ -92,8 +93,8 @@ struct conn *conn_new(enum dialect dialect, int fd, const char *address, const c
 bool conn_open(struct conn *conn, struct worker *worker);
 /* Closes and frees a connection, even if it was never opened. */
 void conn_close(struct conn *conn);
-/* The node will stop soon: the connection will be closed together with the reply to the client's next
- * request. */
+/* The node will stop soon: the connection will be closed together with the reply to the client's current or
+ * next request. */
 void conn_call_last(struct conn *conn);
 /* The node is stopping: answers all requests that the client has sent so far, and closes the connection as
  * soon as the client has taken the replies. The connection may already be closed when this function

@@ -202,6 +202,7 @@ bool conn_send_turn(struct conn *c)
         drop_failed(c);
         return false;
     }
+    c->has_replied |= out_pending(out) > 0;
     if (withheld_waits(c))
         return withheld_keep(c, 0, 0);
     if (pending == 0 && !conn_send(c, out)) {

@@ -410,8 +410,8 @@ static bool linger_turn(struct conn *c)
 }
 
 /* Returns true if the end of the reply has already been sent without the end of the connection. The kernel
- * holds it back for at most 0.2 s (see turn_last()). If the node was paused for longer, the client has the
- * reply, and may be about to send its next request. */
+ * holds it back for at most 0.2 s (see conn_call_last()). If the node was paused for longer, the client has
+ * the reply, and may be about to send its next request. */
 static bool has_left_alone(const struct conn *c)
 {
     int unsent = 0;
@@ -438,7 +438,7 @@ static bool end_of_output(struct conn *c)
     bool some = ioctl(c->session.fd, FIONREAD, &unread) == 0 && unread > 0;
 
     if (c->worker->last_call && (some || has_left_alone(c))) {
-        c->finishing = c->asked_all = false; /* serve it as before; it will be closed with its next reply */
+        c->has_replied = false; /* it will be closed with its next reply */
         return true;
     }
     c->lingering = some || awaits_other_node(c);
@@ -525,8 +525,18 @@ static void report_unanswered(struct conn *c)
         report_input(c, c->rest, c->rest_len);
 }
 
+/* During the last call: returns true if the client's last reply is in the socket, and no request is open. A
+ * request without a reply does not count, because the client would send the next one without reading. */
+static bool has_last_reply(const struct conn *c)
+{
+    return c->has_replied && !conn_is_link(c) && !c->is_request && may_read(c) && is_answered(c) &&
+           c->rest_len == 0 && c->big == NULL && c->staged == NULL && !wire_has_more(c);
+}
+
 void turn_go_on(struct conn *c, bool alive)
 {
+    if (__builtin_expect(c->worker->last_call, 0) && alive && has_last_reply(c))
+        alive = end_of_output(c);
     if (!alive) {
         report_unanswered(c);
         conn_close(c);
@@ -662,39 +672,18 @@ void turn_ready(struct loop_source *source, unsigned events)
     turn_go_on(c, alive);
 }
 
-/* The node will stop soon: the next reply and the end of the connection should reach the client in one
- * packet. No system call does both, so the socket is corked, and the kernel holds the reply back for up to
- * 0.2 s. If the node is paused for that long just between its last check of the socket and the close, they
- * are sent separately. If a request has no reply, the connection stays open, because the client would send
- * its next request without reading first. */
-static void turn_last(struct loop_source *source, unsigned events)
-{
-    struct conn *c = (struct conn *)source;
-    const uint64_t *sent = &c->worker->exec.counters->net_output_bytes;
-    uint64_t before = *sent;
-    bool alive;
-
-    if (!(events & LOOP_READ) || events & (LOOP_WRITE | LOOP_HANGUP | LOOP_BROKEN) || !may_read(c) ||
-        (c->tls != NULL && !tls_is_open(c->tls))) {
-        turn_ready(source, events);
-        return;
-    }
-    alive = read_turn(c);
-    if (alive && c->rest_len == 0 && c->big == NULL &&
-        (*sent != before || out_pending(&c->pending) > 0 || c->session.parked != PARK_NOT))
-        conn_finish(c);
-    else
-        turn_go_on(c, alive);
-}
-
+/* The next reply and the end of the connection should reach the client in one packet. No system call does
+ * both, so the socket is corked, and the kernel holds the reply back for up to 0.2 s. If the node is paused
+ * for that long just between its last check of the socket and the close, they are sent separately. */
 void conn_call_last(struct conn *c)
 {
+    bool gets_pushes = c->session.modes & (SESSION_SUBSCRIBED | SESSION_TRACKING | SESSION_MONITOR);
     int on = 1;
 
-    if (conn_is_link(c) || c->finishing)
+    if (conn_is_link(c))
         return;
     setsockopt(c->session.fd, IPPROTO_TCP, TCP_CORK, &on, sizeof on);
-    c->source.ready = turn_last;
+    c->has_replied = withheld_bytes(c) > 0 || (out_pending(&c->pending) > 0 && !gets_pushes);
 }
 
 void turn_begin(struct conn *c)

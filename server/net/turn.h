@@ -18,7 +18,8 @@ void turn_timer(struct timer *timer);
 /* The TLS handshake is finished, or the client does not use TLS: reads the first requests. May close the
  * connection. */
 void turn_begin(struct conn *conn);
-/* Ends every kind of event: the connection now waits for the next one. If `alive` is false, closes it. */
+/* Ends every kind of event: the connection now waits for the next one. Closes it if `alive` is false,
+ * or if the node is stopping and the client's last reply is in the socket. */
 void turn_go_on(struct conn *conn, bool alive);
 /* Gets the bytes that were read before the connection's turn. If n <= 0, nothing could be read. */
 void turn_read_ahead(struct conn *conn, uint8_t *stage, ssize_t n);

@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include <arpa/inet.h>
+#include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -27,6 +28,7 @@
 #include "server/net/conn.h"
 #include "server/net/overload.h"
 #include "server/server.h"
+#include "server/worker.h"
 
 enum { TRIES = 100 };
 
@@ -36,6 +38,7 @@ static struct worker *w;
 static int client, served; /* the two ends of its connection */
 static unsigned looks,
     stands; /* how often the node looks at the socket before it closes it, and before which look it freezes */
+static bool tried_to_close;
 
 static void ask(void)
 {
@@ -75,6 +78,7 @@ int ioctl(int fd, unsigned long request, ...)
     va_end(more);
     if (fd == served && ++looks == stands)
         stand_still();
+    tried_to_close |= fd == served && request == SIOCOUTQNSD;
     return (int)syscall(SYS_ioctl, fd, request, what);
 }
 
@@ -175,11 +179,91 @@ static void a_client_that_got_only_the_reply_is_served_again(void **state)
     }
 }
 
+static void send_text(const char *text)
+{
+    assert_int_equal(send(client, text, strlen(text), MSG_NOSIGNAL), strlen(text));
+}
+
+static void begin_to_wait(const char *request)
+{
+    stands = 0;
+    tried_to_close = false;
+    connect_client();
+    send_text(request);
+    turn();
+    assert_int_equal(w->conns->session.parked, PARK_WAITING);
+    assert_false(tried_to_close);
+}
+
+static void expect_last_reply(const char *reply)
+{
+    char text[32];
+
+    assert_true(tried_to_close);
+    assert_int_equal(recv(client, text, strlen(reply), MSG_WAITALL), strlen(reply));
+    assert_memory_equal(text, reply, strlen(reply));
+    close(client);
+    while (w->conns != NULL) /* only if the test process has frozen */
+        turn();
+}
+
+/* A request that was forwarded to another node is woken in the same way. */
+static void the_reply_to_a_woken_request_closes_the_connection(void **state)
+{
+    int waiting_client, waiting_served, pusher;
+
+    (void)state;
+    begin_to_wait("BLPOP jobs 0\r\n");
+    waiting_client = client;
+    waiting_served = served;
+    connect_client();
+    send_text("RPUSH jobs a\r\n");
+    pusher = client;
+    client = waiting_client;
+    served = waiting_served;
+    worker_turn(w, loop_wait(w->loop, -1));
+    close(pusher);
+    expect_last_reply("*2\r\n$4\r\njobs\r\n$1\r\na\r\n");
+}
+
+static void the_reply_after_a_timeout_closes_the_connection(void **state)
+{
+    (void)state;
+    begin_to_wait("BLPOP jobs 0.01\r\n");
+    while (w->conns != NULL && w->conns->session.parked != PARK_NOT)
+        worker_turn(w, loop_wait(w->loop, 1));
+    expect_last_reply("*-1\r\n");
+}
+
+/* Its client expects no reply, and may be sending a request at this moment. */
+static void a_push_message_does_not_close_the_connection(void **state)
+{
+    char text[3];
+
+    (void)state;
+    stands = 0;
+    tried_to_close = false;
+    connect_client();
+    w->conns->session.modes |= SESSION_MONITOR;
+    out_append(conn_push_buffer(w->conns), "+\r\n", 3);
+    conn_call_last(w->conns);
+    conn_flush(w->conns);
+    assert_false(tried_to_close);
+    w->conns->session.modes = 0;
+    ask();
+    turn();
+    assert_int_equal(recv(client, text, sizeof text, MSG_WAITALL), 3);
+    expect_last_reply("+PONG\r\n");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_connection_is_closed_together_with_the_reply),
         cmocka_unit_test(a_client_that_got_only_the_reply_is_served_again),
+        cmocka_unit_test(the_reply_to_a_woken_request_closes_the_connection),
+        cmocka_unit_test(the_reply_after_a_timeout_closes_the_connection),
+        cmocka_unit_test(a_push_message_does_not_close_the_connection),
     };
 
     return cmocka_run_group_tests(tests, open_server, close_server);
