@@ -1,4 +1,5 @@
 """A node loses its serving leases during a batch whose last request begins to wait, and so closes the connection."""
+import world
 from machine import sleep
 from steps import BUSY
 
@@ -6,6 +7,7 @@ SETUP = {"options": {"keep": "kept:*"}, "socket_buffer": 16 * 1024}
 
 
 def play(s):
+    world.keep_writes_whole()  # a GET that arrives before the rest of its pipeline is a valid batch of its own
     (key, large, queue), client = s.some_keys_of(1, 3, "kept:"), s.client(1)
     s.ask(1, "MSET", key, "value", large, "x" * 100000)
     client.send(["GET", large])  # the connection stays open until this reply is read
