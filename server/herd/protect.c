@@ -414,6 +414,19 @@ static enum protect_verdict note_stale(struct exec *x, const struct key *key)
     return PROTECT_STALE;
 }
 
+/* The key is in DATABASE_OF_NOTHING. If one key of a request gets no place, the whole request fails. */
+static void note_unanswered(struct exec *x, const struct key *key)
+{
+    struct several_keys *several = x->several_keys;
+    bool has_place = several != NULL && several->has_place;
+
+    if (!protect_on(x) || known_has_origin(x, key) || x->session->waiter.turned_away)
+        return;
+    x->session->waiter.turned_away = !protect_untold(x, key_slice(key), several != NULL, &has_place);
+    if (several != NULL)
+        several->has_place = has_place;
+}
+
 /* Decides what a read of a missing key gets: a miss, so that the client loads the value, an old value, or
  * nothing yet, because it waits. A request for several keys decides only at its end, in protect_end(). */
 enum protect_verdict protect_missed(struct exec *x, const struct key *key, struct store_edit *edit,
@@ -421,13 +434,11 @@ enum protect_verdict protect_missed(struct exec *x, const struct key *key, struc
 {
     struct several_keys *several = x->several_keys;
     enum protect_verdict verdict = PROTECT_MISS;
-    bool has_place = false;
     struct known k;
 
     note_miss(x, key);
     if (key->db == DATABASE_OF_NOTHING) {
-        if (protect_on(x) && !known_has_origin(x, key))
-            x->session->waiter.turned_away = !protect_untold(x, key_slice(key), false, &has_place);
+        note_unanswered(x, key);
         return PROTECT_MISS;
     }
     if (protect_fetching(x) == NULL || !known_find(x, key, &k) || known_has_origin(x, key))

@@ -273,18 +273,25 @@ static bool cannot_run_as_miss(const struct entry *e)
            ((e->command->flags & CMD_BLOCKING) && wait_is_wanted(e->command, &e->request));
 }
 
+/* Returns true for MGET and memcached's get, whose replies can report any key as missing. */
+static bool is_multiget(const struct command *c)
+{
+    return c != NULL && (c->asks == ASK_HOLDERS_LIST || c->asks == ASK_HOLDERS_HITS) &&
+           !(c->flags & CMD_WRITE);
+}
+
 enum forward_verdict forward_void(struct exec *x, struct entry *e)
 {
     uint8_t room[COMMAND_KEY_ROOM];
 
-    if (e->status != PARSE_DONE || entry_key(x, e, room).data == NULL)
+    if (e->status != PARSE_DONE || (entry_key(x, e, room).data == NULL && !is_multiget(e->command)))
         return FORWARD_HERE;
     if (!(flags_of(e) & CMD_WRITE) && cannot_run_as_miss(e)) {
         counter_add(x->counters, forward_reads_given_up, 1);
         tell_failure(x, &e->request, NOT_REACHED);
         return FORWARD_DONE;
     }
-    return give_up(x, e, true, OUTCOME_UNKNOWN);
+    return give_up(x, e, true, OUTCOME_UNKNOWN); /* a multiget ends like a read of one key */
 }
 
 /* ---- when it is a request's turn ---- */
