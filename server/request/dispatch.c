@@ -336,14 +336,23 @@ static bool is_answered_plainly(const struct session *s)
     return s->replies == REPLY_ON && !(s->modes & SESSION_MULTI);
 }
 
+/* Returns a number that changes with the session's database, protocol version, and way of replying. */
+static unsigned reply_context(const struct session *s)
+{
+    return (unsigned)s->db << 2 | (unsigned)(s->resp == 3) << 1 | (unsigned)is_answered_plainly(s);
+}
+
 /* Replaces the replies of a void batch. None of them has been sent. The first one ends at `first_end`, which
  * is 0 if that is unknown. The end of the leases wakes all waiting requests, and their errors must stay:
- * those with several keys could not get another reply. */
-static void replace_answers(struct worker *w, unsigned done, size_t mark, size_t pins, size_t first_end)
+ * most of those with several keys could not get another reply. `context` is the reply_context() in which the
+ * requests began to run. If a SELECT or the like has changed it since, they cannot run again. */
+static void replace_answers(struct worker *w, unsigned done, size_t mark, size_t pins, size_t first_end,
+                            unsigned context)
 {
     struct exec *x = &w->exec;
     enum park_kind parked = x->session->parked; /* of the request behind these, if it waits */
     bool keeps_first = reports_outage(x->out, mark, first_end);
+    bool may_run_again = is_answered_plainly(x->session) && reply_context(x->session) == context;
 
     queue_void(x->session);
     session_end_producer(x->session);
@@ -357,7 +366,7 @@ static void replace_answers(struct worker *w, unsigned done, size_t mark, size_t
         if ((x->session->modes & SESSION_LIMITED) && e->status == PARSE_DONE && e->command != NULL &&
             !permit(x, e->command, &e->request))
             continue; /* permit() has replied with an error about missing rights, as before */
-        switch (is_answered_plainly(x->session) ? forward_void(x, e) : FORWARD_HERE) {
+        switch (may_run_again ? forward_void(x, e) : FORWARD_HERE) {
         case FORWARD_MISS: run_as_miss(x, e); break;
         case FORWARD_DONE: break;
         /* Close the connection, so that the client knows that the result is unknown. */
@@ -401,6 +410,7 @@ static unsigned batch_execute(struct worker *w, struct dispatch_input *in)
     bool was_parked = s->outcome != PARK_FRESH;
     bool watches = atomic_load_explicit(&s->watched, memory_order_relaxed) > 0;
     int db = s->db;
+    unsigned context = reply_context(s);
     size_t mark = out_mark(x->out), pins = x->out->pins_len, first_end = 0;
 
     x->session = s;
@@ -434,13 +444,14 @@ static unsigned batch_execute(struct worker *w, struct dispatch_input *in)
             was_parked = false;
             end_wait(x, e, mark, pins);
             first_end = out_mark(x->out);
+            context = reply_context(s); /* the error of an EXEC may stay, and the requests behind it go on */
         }
         if (s->close_after_reply || s->producer != NULL ||
             x->out->len + x->out->pinned_bytes >= x->turn_bytes)
             break;
     }
     if ((is_void = batch_is_void(w, routed))) {
-        replace_answers(w, i, mark, pins, i == 1 ? out_mark(x->out) : first_end);
+        replace_answers(w, i, mark, pins, i == 1 ? out_mark(x->out) : first_end, context);
         unanswered_batch(w, in, i, db, watches);
     } else if (routed && s->parked == PARK_CALL) {
         queue_hold(x, mark == 0 && w->server->standby == NULL);

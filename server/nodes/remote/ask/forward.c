@@ -266,14 +266,29 @@ static enum forward_verdict fail(struct exec *x, const struct entry *e)
     return give_up(x, e, of_one_key, why);
 }
 
-/* In an empty database, a blocking read would begin to wait. A script would select the real one again. */
-static bool cannot_run_as_miss(const struct entry *e)
+static bool names_key_with_origin(struct exec *x, const struct entry *e)
 {
-    return command_is_script(e->command) ||
-           ((e->command->flags & CMD_BLOCKING) && wait_is_wanted(e->command, &e->request));
+    struct key_words keys = command_keys(e->command, &e->request);
+    uint8_t room[COMMAND_KEY_ROOM];
+
+    for (uint32_t i = 0; (x->server->modes & SERVER_ORIGINS) && i < keys_count(keys); i++) {
+        if (hooks.has_origin(x, command_key(e->command, &e->request, keys_word(keys, i), room)))
+            return true;
+    }
+    return false;
 }
 
-/* Returns true for MGET and memcached's get, whose replies can report any key as missing. */
+/* In an empty database, a blocking read would begin to wait. A script would select the real one again. A miss
+ * of a key with an origin would say that the origin lacks it. And the first run has used up CLIENT CACHING
+ * YES, so the client would keep a miss without ever getting an invalidation. */
+static bool cannot_run_as_miss(struct exec *x, const struct entry *e)
+{
+    return command_is_script(e->command) ||
+           ((e->command->flags & CMD_BLOCKING) && wait_is_wanted(e->command, &e->request)) ||
+           names_key_with_origin(x, e) || tracked_is_opt_in(x->session);
+}
+
+/* Returns true for MGET and memcached's get. Their replies can report any key as missing. */
 static bool is_multiget(const struct command *c)
 {
     return c != NULL && (c->asks == ASK_HOLDERS_LIST || c->asks == ASK_HOLDERS_HITS) &&
@@ -286,7 +301,7 @@ enum forward_verdict forward_void(struct exec *x, struct entry *e)
 
     if (e->status != PARSE_DONE || (entry_key(x, e, room).data == NULL && !is_multiget(e->command)))
         return FORWARD_HERE;
-    if (!(flags_of(e) & CMD_WRITE) && cannot_run_as_miss(e)) {
+    if (!(flags_of(e) & CMD_WRITE) && cannot_run_as_miss(x, e)) {
         counter_add(x->counters, forward_reads_given_up, 1);
         tell_failure(x, &e->request, NOT_REACHED);
         return FORWARD_DONE;

@@ -48,9 +48,9 @@ enum forward_verdict forward_request(struct exec *x, struct entry *e, const stru
 
 /* A request was executed while this node had already lost the right to serve its key (routes_are_void()),
  * so it needs a new answer. For a write, this is an error that says that the outcome is unknown. A read of a
- * kept key fails, too, and so do scripts and blocking reads. Any other read must be executed again as
- * FORWARD_MISS says. Returns FORWARD_HERE if the request is neither about one key nor a multiget, and so
- * cannot be answered in another way. */
+ * kept key fails, too, and so do scripts and the other reads for which a miss would be wrong. Any other read
+ * must be executed again as FORWARD_MISS says. Returns FORWARD_HERE if the request is neither about one key
+ * nor a multiget, and so cannot be answered in another way. */
 enum forward_verdict forward_void(struct exec *x, struct entry *e);
 
 /* Answers a request that cannot be executed now and must not wait any longer. */

@@ -190,6 +190,11 @@ void tracked_unanswered(struct exec *x, const struct command *c, const struct re
         (void)each_tracked(x, c, rq, tracking_repeat);
 }
 
+bool tracked_is_opt_in(const struct session *s)
+{
+    return (s->modes & SESSION_TRACKING) && s->push != NULL && s->push->tracking.optin;
+}
+
 uint8_t tracked_flags(const struct exec *x, const struct session *s)
 {
     const struct push *push = s->push;

@@ -32,6 +32,8 @@ void tracked_after(struct exec *x, const struct command *command, const struct r
 /* The reply will report keys of this request as missing, because their node has not answered. That node would
  * not report a change, so the client must not keep the misses. */
 void tracked_unanswered(struct exec *x, const struct command *command, const struct request *rq);
+/* Returns true if the client has sent CLIENT TRACKING ON OPTIN. */
+bool tracked_is_opt_in(const struct session *session);
 /* Appends the keys that scripts have read to the answer for another node, and ends the request. */
 void tracked_put_reads(struct session *session, struct asked *asked, struct out *out);
 /* The answer of another node has brought such a list. */
