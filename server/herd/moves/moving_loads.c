@@ -73,7 +73,7 @@ struct forgotten_load loads_uncounted(const struct worker *w, const struct key *
     if (load.until.ms != 0 && protect_has_rule(&w->exec, key_slice(key)))
         load = fetching_find_forgotten_copy(f, key->hash, w->steady);
     if (!load.is_deleted && r != NULL && is_before(w->steady, lost_until) &&
-        r->failed_over[routes_granule(r, slot_of_key(key_slice(key)))])
+        r->lacks_loads[routes_granule(r, slot_of_key(key_slice(key)))])
         return unknown_load(w, key, lost_until);
     return load;
 }

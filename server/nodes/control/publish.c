@@ -114,6 +114,33 @@ static bool some_have_departed(const struct view *before, const struct view *vie
     return false;
 }
 
+static bool follows_failure(const struct control *c, const struct routes *r)
+{
+    return r->failed_at.ms != 0 &&
+           since(clock_steady(), r->failed_at).ms < (int64_t)option_live(&c->server->options, lease_max_ms);
+}
+
+/* A holder's incarnation also grows if it only refutes a suspicion, or changes its weight. */
+static bool has_other_holder(const struct routes *before, const struct routes *r, unsigned g)
+{
+    uint16_t was = before->view->holder[g], is = r->view->holder[g];
+
+    return !is_with_the_same(before->view, r->view, g) &&
+           (r->failed_over[g] || was == NOBODY || is == NOBODY ||
+            !node_id_equals(&before->view->members[was].id, &r->view->members[is].id));
+}
+
+/* Call it after r->failed_at is set. See herd/moves/moving_loads.h. */
+static void note_lost_loads(const struct control *c, const struct routes *before, struct routes *r)
+{
+    bool keeps_marks = follows_failure(c, before);
+
+    if (!follows_failure(c, r))
+        return;
+    for (unsigned g = 0; g < r->view->rules.granules; g++)
+        r->lacks_loads[g] = has_other_holder(before, r, g) || (keeps_marks && before->lacks_loads[g]);
+}
+
 static void note_failovers(const struct control *c, const struct routes *before, struct routes *r)
 {
     if (before == NULL)
@@ -131,6 +158,7 @@ static void note_failovers(const struct control *c, const struct routes *before,
         if (ends_outage(before, r, g))
             r->resumed_at = clock_steady();
     }
+    note_lost_loads(c, before, r);
 }
 
 static struct routes *make_routes(const struct cluster_state *state)

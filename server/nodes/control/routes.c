@@ -44,7 +44,7 @@ struct routes *routes_new(const struct view *view, uint16_t self)
     }
     for (unsigned granule = 0, count = view->rules.granules; granule < count; granule++) {
         r->losses[granule] = 0;
-        r->failed_over[granule] = false;
+        r->failed_over[granule] = r->lacks_loads[granule] = false;
         r->items_id[granule] = r->generation[granule] = r->moved[granule] = 0;
     }
     return r;

@@ -47,6 +47,8 @@ struct routes {
     uint16_t losses[GRANULES_MAX]; /* like in cluster_state */
     /* The present holder, if there is one, has got the granule because the previous one failed. */
     bool failed_over[GRANULES_MAX];
+    /* The granule has moved within lease-max-ms after a failure; see herd/moves/moving_loads.h. */
+    bool lacks_loads[GRANULES_MAX];
 };
 
 /* Publishes the table and takes over the caller's pin. Waits until all workers use it, but not for long,
