@@ -444,7 +444,9 @@ static unsigned batch_execute(struct worker *w, struct dispatch_input *in)
             was_parked = false;
             end_wait(x, e, mark, pins);
             first_end = out_mark(x->out);
-            context = reply_context(s); /* the error of an EXEC may stay, and the requests behind it go on */
+            /* A failed EXEC has ended MULTI. If its error is kept, the other requests began in this state. */
+            if (reports_outage(x->out, mark, first_end))
+                context = reply_context(s);
         }
         if (s->close_after_reply || s->producer != NULL ||
             x->out->len + x->out->pinned_bytes >= x->turn_bytes)

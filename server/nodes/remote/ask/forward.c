@@ -279,8 +279,8 @@ static bool names_key_with_origin(struct exec *x, const struct entry *e)
 }
 
 /* In an empty database, a blocking read would begin to wait. A script would select the real one again. A miss
- * of a key with an origin would say that the origin lacks it. And the first run has used up CLIENT CACHING
- * YES, so the client would keep a miss without ever getting an invalidation. */
+ * of a key with an origin would say that the origin lacks it. And the first run may have used up CLIENT
+ * CACHING YES, so the client would keep a miss without ever getting an invalidation. */
 static bool cannot_run_as_miss(struct exec *x, const struct entry *e)
 {
     return command_is_script(e->command) ||
