@@ -7,7 +7,8 @@
  *
  * If a node fails, its records are lost. For lease-max-ms, its keys then count as forgotten loads that any
  * delete may have overtaken (loads/forgotten.h). Forgotten loads have no names, so a donor cannot list them.
- * If a node has seen the failure, it therefore treats all granules that it gets during this time alike. */
+ * So if a node has seen the failure, the keys of each granule that it gets during this time count as
+ * forgotten loads, too. */
 #ifndef CORRAL_MOVING_LOADS_H
 #define CORRAL_MOVING_LOADS_H
 
