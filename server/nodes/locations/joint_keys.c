@@ -46,6 +46,7 @@ void joint_keys_free(struct joint_keys **joint_keys)
         struct home *h = j->homes;
 
         j->homes = h->next;
+        free(h->refusal);
         free(h);
     }
     pthread_mutex_destroy(&j->lock);

@@ -220,6 +220,24 @@ bool joint_keys_should_renew(struct joint_keys *joint_keys, const struct node_id
  * for a home without success, scripts that have a choice do not wait for this home before `until`. */
 void joint_keys_open_breaker(struct joint_keys *joint_keys, const struct node_id *home, instant until);
 bool joint_keys_breaker_is_open(struct joint_keys *joint_keys, const struct node_id *home, instant now);
+/* A home *refuses* from the first question for a key that it refuses, until it answers one. After a long
+ * time without questions, a new refusal begins. */
+void joint_keys_note_refusal(struct joint_keys *joint_keys, const struct node_id *home, uint8_t db,
+                             struct slice name, instant now);
+void joint_keys_end_refusal(struct joint_keys *joint_keys, const struct node_id *home);
+/* Returns true if the home has been refusing for at least this time, and has done so again within it.
+ * Renews the refusal then. */
+bool joint_keys_renew_refusal(struct joint_keys *joint_keys, const struct node_id *home, span least,
+                              instant now);
+struct refused_key {
+    bool is_due; /* the caller should ask for the key again */
+    uint8_t db;
+    size_t len;
+    uint8_t name[STORE_KEY_MAX];
+};
+/* Returns true if some refusal began or was renewed within this time. Sets *key to its latest key. */
+bool joint_keys_find_refusal(struct joint_keys *joint_keys, span within, instant now,
+                             struct refused_key *key);
 /* Says of which granules this node is the home. joint_keys_asks() refuses their keys. */
 void joint_keys_set_home(struct joint_keys *joint_keys, const bool *is_home, unsigned granules);
 /* Notes that this node asks the home for a key. Returns false if it already has, or if there is no memory.

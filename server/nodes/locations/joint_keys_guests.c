@@ -12,6 +12,8 @@
 enum {
     STAYS_MS = 20, /* a key stays at the joint node for so long, so that the request can use it */
     AGAIN_MS = 20, /* pause after a lost question for a grant */
+    PROBE_MS = 50, /* between two questions that ask whether a home still refuses */
+    REFUSAL_GAP_MS = 10 * 1000, /* after such a pause, the home may have recovered in between */
 };
 
 static struct guest *find_guest(const struct joint_keys *j, uint8_t db, struct slice name)
@@ -64,6 +66,67 @@ bool joint_keys_breaker_is_open(struct joint_keys *j, const struct node_id *home
     LOCKED(&j->lock);
 
     return (h = home_of(j, home)) != NULL && is_before(now, h->breaker_closes);
+}
+
+void joint_keys_note_refusal(struct joint_keys *j, const struct node_id *home, uint8_t db, struct slice name,
+                             instant now)
+{
+    LOCKED(&j->lock);
+    struct home *h = home_of(j, home);
+    struct refusal *r = h != NULL ? malloc(sizeof *r + 1 + name.len) : NULL;
+
+    if (r == NULL)
+        return;
+    if (h->refusal != NULL && since(now, h->refusal->last).ms < REFUSAL_GAP_MS)
+        *r = *h->refusal;
+    else
+        *r = (struct refusal){.began = now, .renewed = now};
+    r->last = now;
+    r->len = joint_keys_make_id(r->id, db, name);
+    free(h->refusal);
+    h->refusal = r;
+}
+
+void joint_keys_end_refusal(struct joint_keys *j, const struct node_id *home)
+{
+    LOCKED(&j->lock);
+    struct home *h = home_of(j, home);
+
+    if (h == NULL)
+        return;
+    free(h->refusal);
+    h->refusal = NULL;
+}
+
+bool joint_keys_renew_refusal(struct joint_keys *j, const struct node_id *home, span least, instant now)
+{
+    LOCKED(&j->lock);
+    struct home *h = home_of(j, home);
+
+    if (h == NULL || h->refusal == NULL || since(h->refusal->last, h->refusal->began).ms < least.ms ||
+        since(now, h->refusal->last).ms >= least.ms)
+        return false;
+    h->refusal->renewed = now;
+    return true;
+}
+
+bool joint_keys_find_refusal(struct joint_keys *j, span within, instant now, struct refused_key *key)
+{
+    struct refusal *latest = NULL;
+    LOCKED(&j->lock);
+
+    for (const struct home *h = j->homes; h != NULL; h = h->next) {
+        if (h->refusal != NULL && (latest == NULL || is_before(latest->renewed, h->refusal->renewed)))
+            latest = h->refusal;
+    }
+    if (latest == NULL || since(now, latest->renewed).ms >= within.ms)
+        return false;
+    if ((key->is_due = since(now, latest->probed).ms >= PROBE_MS))
+        latest->probed = now;
+    key->db = latest->id[0];
+    key->len = latest->len - 1;
+    memcpy(key->name, latest->id + 1, key->len);
+    return true;
 }
 
 static bool is_granted(const struct home *h, const struct clock_sample *now)

@@ -40,6 +40,15 @@ struct away {
     uint8_t id[]; /* the database and the name */
 };
 
+/* See joint_keys_note_refusal(). */
+struct refusal {
+    instant began, last;
+    instant renewed; /* when it began, or when a script last gave the home up */
+    instant probed;
+    size_t len;
+    uint8_t id[]; /* of the latest refused key */
+};
+
 /* A node of which this one has keys. */
 struct home {
     struct home *next;
@@ -49,6 +58,7 @@ struct home {
     int64_t heard_us;                          /* when the last question that got an answer was sent */
     int64_t ask_at_us;                         /* do not ask for a new grant before this time */
     instant breaker_closes;                    /* see joint_keys_open_breaker() */
+    struct refusal *refusal;                   /* NULL: it does not refuse */
 };
 
 struct guest {

@@ -340,6 +340,7 @@ static void take_in(struct worker *w, void *arg, const struct call_answer *answe
     /* The home may have died while it retained the item. Its standby will then ask this host. */
     if (q->host != 0 && (answer->end == CALL_LOST || answer->end == CALL_BUSY))
         joint_keys_host_stays(j, w->ticks_ms + HOST_STAYS_LEASES * w->exec.options->cluster_lease_ms);
+    joint_note_answer(w, q, answer->end);
     valid = joint_keys_heard(j, &q->to, valid ? &grant : NULL, &q->sent);
     while (key_name_cut(&keys, &db, &name)) {
         struct key key = store_key_in(w->server->store, db, name);

@@ -80,8 +80,8 @@ enum joint_bring joint_connect(struct exec *x, bool restarts);
  */
 enum joint_bring joint_await_items(struct exec *x, const struct command *command, const struct request *rq,
                                    bool restarts);
-/* For a key that SORT forms from a pattern. Returns true if its item is not here; this node then asks for it.
- * Implements hooks.fetches_key. */
+/* For a key that no request names, such as one that SORT forms from a pattern. Returns true if its item is
+ * not here; this node then asks for it. Implements hooks.fetches_key. */
 bool joint_fetches(struct exec *x, struct slice name);
 /* Call it before a request is executed. Returns false if the request has to wait, or was refused:
  * - it may need all nodes while it runs, and this node is still connecting to one;

@@ -4,6 +4,7 @@
  *   joint_question.c  questions between nodes, and the items in their answers
  *   joint_home.c      the other side: sends keys away, and takes them back
  *   joint_script.c    brings keys that a script, or SORT, has not declared
+ *   joint_refusals.c  finds out that a home has lost its serving leases
  *   joint_tags.c      finds out which hash tags are still needed at the joint node
  *   read_ahead.c      adds the keys that the script will probably need next
  *   hosting.c         kept keys at the joint node, with the option standby
@@ -34,6 +35,7 @@ enum {
     JOINT_LOOK_MS = 2,      /* between two looks for keys that are on their way */
     JOINT_FLUSH_MS = 50,    /* a flush that still waits for keys says so again within this time */
     JOINT_CONNECT_MS = 100, /* how long a request waits for new connections to other nodes */
+    JOINT_MOVES_MS = 2500,  /* slots usually change their node within this time */
 };
 
 /* ---- joint_question.c ---- */
@@ -125,6 +127,17 @@ void joint_call_back(struct worker *w);
 /* The same for noted keys if this node serves granule 0 itself. Call it between requests. */
 void joint_call_back_here(struct worker *w);
 bool joint_any_key(void *arg, uint8_t db, struct slice name);
+
+/* ---- joint_refusals.c ---- */
+
+/* Call it with the end of each JOIN. */
+void joint_note_answer(struct worker *w, const struct question *q, enum call_end end);
+/* For a script that waits for this member. Returns true if the member has refused keys for so long that it
+ * must have lost its leases. This renews the refusal, so that the next scripts do not fail at once, too. */
+bool joint_give_up_lapsed_home(const struct exec *x, uint16_t home);
+/* Returns true if this is the joint node, no slots move, and the key of a recent refusal is still missing.
+ * Asks for that key now and then, to learn when its home has recovered. */
+bool joint_probe_refusing_home(struct exec *x);
 
 /* ---- joint_tags.c ---- */
 

@@ -20,7 +20,6 @@
  * (remote/ask/near.h), it cannot return the copy meanwhile, so the other node waits until the loan is over.
  */
 enum { BRING_MS = 300 };
-enum { MOVES_MS = 2500 /* slots usually change their node within this time */ };
 enum { PRIORITY_MS = 10 /* after this time, no more guests leave until the waiting script has run */ };
 enum {
     REST_ATTEMPTS = 10 /* after the last attempt for a script, a breaker is open for so many times as long */
@@ -40,7 +39,7 @@ struct bringing {
     struct exec *x;
     int64_t until_ms;
     bool answers;    /* false: a key cannot come in time */
-    uint16_t silent; /* the member that has not answered, or NOBODY */
+    uint16_t silent; /* the member that is silent or refuses, or NOBODY */
     span rest;       /* for open_breaker() */
 };
 
@@ -69,6 +68,19 @@ static void await_key(void *arg, struct slice name)
         b->answers = false;
     else if (move != 0 || (move = move_that_brings(b->x->worker, PEER_BACK, &key)) != 0)
         await_move(b, move, home_of(b->x, name));
+}
+
+/* A home that has lost its leases is unlikely to recover soon, and all clients of this node would wait. */
+static void check_leases(void *arg, struct slice name)
+{
+    struct bringing *b = arg;
+    uint16_t home = home_of(b->x, name);
+
+    if (b->answers && home < ROUTE_HERE && keys_holder(b->x->worker, b->x->db, name) != ROUTE_HERE &&
+        joint_give_up_lapsed_home(b->x, home)) {
+        b->answers = false;
+        b->silent = home;
+    }
 }
 
 static struct bringing begin_bringing(struct exec *x)
@@ -122,6 +134,8 @@ static bool bring(struct bringing *b, const struct command *c, const struct requ
             read_ahead_adapt(ahead, since(clock_steady(), began).ms, arrived);
         joint_call_back(x->worker);
         keys_each(x, c, rq, await_key, b);
+        if (arrived == 0)
+            keys_each(x, c, rq, check_leases, b);
         if (is_last && arrived == 0 && !joint_serves(x, c, rq))
             break;
     }
@@ -360,7 +374,7 @@ static bool is_late_script(const struct exec *x, const struct command *c, const 
 /* Why a late script could not get an undeclared key if it began now. */
 enum blocker {
     BLOCKER_NONE,
-    BLOCKER_MOVES,  /* slots are changing their node, or may soon unless a silent node answers again */
+    BLOCKER_MOVES,  /* slots are changing their node, or may soon unless a node recovers from a fault */
     BLOCKER_LINK,   /* a link is being replaced, or the joint node is not known yet */
     BLOCKER_FLUSH,  /* a home takes its keys back for a flush */
     BLOCKER_RETURN, /* the keys of its hash tag are on their way home */
@@ -368,13 +382,14 @@ enum blocker {
 };
 
 /* A move that takes longer than usual may be stuck, so it blocks scripts only in its beginning. */
-static enum blocker script_blocker(const struct exec *x)
+static enum blocker script_blocker(struct exec *x)
 {
     const struct routes *r = x->worker->routes.routes;
 
-    if (control_has_new_suspect(x->server->control, MOVES_MS) || outage_stall_is_likely(x, (span){MOVES_MS}))
+    if (control_has_new_suspect(x->server->control, JOINT_MOVES_MS) ||
+        outage_stall_is_likely(x, (span){JOINT_MOVES_MS}) || joint_probe_refusing_home(x))
         return BLOCKER_MOVES;
-    if (r->moving_since.ms != 0 && since(x->steady, r->moving_since).ms < MOVES_MS &&
+    if (r->moving_since.ms != 0 && since(x->steady, r->moving_since).ms < JOINT_MOVES_MS &&
         (r->view->moving > 0 || gives_items(x)))
         return BLOCKER_MOVES;
     if (x->worker->links->ending > 0)
@@ -402,11 +417,11 @@ static span max_wait_for(const struct exec *x, enum blocker blocker, instant beg
     const struct routes *r = x->worker->routes.routes;
     int64_t usual_ms = option_live(x->options, cluster_forward_timeout) / 2;
     bool met_move = is_before(began, r->since) ||
-                    (r->moving_since.ms != 0 && since(began, r->moving_since).ms < MOVES_MS);
+                    (r->moving_since.ms != 0 && since(began, r->moving_since).ms < JOINT_MOVES_MS);
 
     if (blocker == BLOCKER_MOVES)
-        return (span){MOVES_MS};
-    return (span){blocker == BLOCKER_ANSWER && met_move ? MOVES_MS + usual_ms : usual_ms};
+        return (span){JOINT_MOVES_MS};
+    return (span){blocker == BLOCKER_ANSWER && met_move ? JOINT_MOVES_MS + usual_ms : usual_ms};
 }
 
 /* When its time is over, the script begins anyway, because it may not need such a key. Moves are no fault,
@@ -425,7 +440,7 @@ static bool waits_for_blocker(struct exec *x, enum blocker blocker)
     }
     if (blocker == BLOCKER_ANSWER && since(x->steady, began).ms >= PRIORITY_MS)
         joint_keys_give_priority(x->server->joint_keys, WAITER_SCRIPT, after(x->steady, (span){PRIORITY_MS}));
-    return park(x, (span){MOVES_MS + timeout_ms}, (span){JOINT_LOOK_MS});
+    return park(x, (span){JOINT_MOVES_MS + timeout_ms}, (span){JOINT_LOOK_MS});
 }
 
 bool joint_script_waits(struct exec *x, const struct command *c, const struct request *rq)
@@ -480,7 +495,7 @@ static bool has_waited_enough(struct exec *x, const struct command *c, const str
 
 /* Returns true if the script would repeat much work if it started again for each batch. While slots move, it
  * still does, because a key may take long to come. */
-static bool is_in_long_loop(const struct exec *x, const struct read_ahead *ahead)
+static bool is_in_long_loop(struct exec *x, const struct read_ahead *ahead)
 {
     return ahead != NULL && ahead->longest_streak >= LONG_LOOP && script_blocker(x) == BLOCKER_NONE;
 }
