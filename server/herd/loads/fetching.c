@@ -562,12 +562,15 @@ void fetching_reload(struct fetching *f, const struct fetching_by *by)
 {
     LOCKED(&set_of(f, by->key)->lock);
     struct row *r = find(f, by);
+    bool unmatched;
 
     if (r == NULL)
         r = make(f, by);
     if (row_fetches(r) == 0)
         r->missed_ms = r->came_ms = (uint32_t)by->now.ms;
+    unmatched = r->stale.unmatched;
     append(r, by);
+    r->stale.unmatched = unmatched; /* if the first value came from a pool, so will this one */
     r->answered = !r->misses;
     r->reloads = true;
     if (r->stale.took_ms == 0) /* like any later value of a stampede, it is expected for a few load times */
