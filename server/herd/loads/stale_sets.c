@@ -206,6 +206,10 @@ static bool may_be_pooled(const struct stale_guard *g, const struct fetching_by 
         return true;
     if (marks != 0)
         return !(marks & POOLS_MULTIPLEXED) || by->reconnects;
+    /* A client that has just reconnected may not have shown its threads to this node yet. */
+    if (by->reconnects && by->own_age.ms < by->brief.ms / 4 && is_deleted_by_another(g, by) &&
+        g->refusals < REFUSALS_MIN)
+        return true;
     return (g->several || (by->own_age.ms < by->took.ms / 2 && is_deleted_by_another(g, by))) &&
            (g->refusals < REFUSALS_MIN || (g->several && g->refusals < g->old)) &&
            (g->reuses == REUSES_SURE || (by->young && (g->reuses > 0 || g->old >= HERD_MIN)));
