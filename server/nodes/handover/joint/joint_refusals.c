@@ -10,6 +10,20 @@
 
 enum { LAPSED_MS = 75 /* a healthy home may refuse for a moment, while it gets new routes */ };
 
+static bool is_recent(const struct worker *w, instant event)
+{
+    return event.ms != 0 && since(w->steady, event).ms < JOINT_MOVES_MS;
+}
+
+/* While slots change their holder, a refusal does not prove a fault. The old holder refuses, and so does the
+ * new one until it has a lease. */
+static bool may_change_holders(const struct worker *w)
+{
+    const struct routes *r = w->routes.routes;
+
+    return r->view->moving > 0 || is_recent(w, r->moving_since) || is_recent(w, r->failed_at);
+}
+
 void joint_note_answer(struct worker *w, const struct question *q, enum call_end end)
 {
     struct slice keys = {q->body + JOINT_PROCESS_BYTES, q->len - JOINT_PROCESS_BYTES}, name;
@@ -17,29 +31,15 @@ void joint_note_answer(struct worker *w, const struct question *q, enum call_end
 
     if (keys.len > 0 && end == CALL_ANSWERED)
         joint_keys_end_refusal(w->server->joint_keys, &q->to);
-    else if (end == CALL_NOT_MINE && key_name_cut(&keys, &db, &name))
+    else if (end == CALL_NOT_MINE && !may_change_holders(w) && key_name_cut(&keys, &db, &name))
         joint_keys_note_refusal(w->server->joint_keys, &q->to, db, name, clock_steady());
-}
-
-static bool is_recent(const struct exec *x, instant event)
-{
-    return event.ms != 0 && since(x->steady, event).ms < JOINT_MOVES_MS;
-}
-
-/* While slots change their holder, a refusal does not prove a fault. The old holder refuses, and so does the
- * new one until it has a lease. */
-static bool may_change_holders(const struct exec *x)
-{
-    const struct routes *r = x->worker->routes.routes;
-
-    return r->view->moving > 0 || is_recent(x, r->moving_since) || is_recent(x, r->failed_at);
 }
 
 bool joint_give_up_lapsed_home(const struct exec *x, uint16_t home)
 {
     const struct node_id *id = &x->worker->routes.routes->view->members[home].id;
 
-    return !may_change_holders(x) &&
+    return !may_change_holders(x->worker) &&
            joint_keys_renew_refusal(x->server->joint_keys, id, (span){LAPSED_MS}, clock_steady());
 }
 
@@ -48,7 +48,7 @@ bool joint_probe_refusing_home(struct exec *x)
     struct refused_key key;
     uint8_t db = x->db;
 
-    if (x->worker->routes.routes->holders[0] != ROUTE_HERE || may_change_holders(x) ||
+    if (x->worker->routes.routes->holders[0] != ROUTE_HERE || may_change_holders(x->worker) ||
         !joint_keys_find_refusal(x->server->joint_keys, (span){JOINT_MOVES_MS}, x->steady, &key) ||
         keys_holder(x->worker, key.db, (struct slice){key.name, key.len}) == ROUTE_HERE)
         return false;
