@@ -570,7 +570,7 @@ void fetching_reload(struct fetching *f, const struct fetching_by *by)
         r->missed_ms = r->came_ms = (uint32_t)by->now.ms;
     unmatched = r->stale.unmatched;
     append(r, by);
-    r->stale.unmatched = unmatched; /* if the first value came from a pool, so will this one */
+    r->stale.unmatched = unmatched; /* if the first value came from a pool, this one may, too */
     r->answered = !r->misses;
     r->reloads = true;
     if (r->stale.took_ms == 0) /* like any later value of a stampede, it is expected for a few load times */

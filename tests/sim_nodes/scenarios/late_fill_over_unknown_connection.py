@@ -1,5 +1,5 @@
 """A client's node stops during a query. The key's holder cannot know yet that several tasks use the new connection.
-It still refuses a value that comes too soon after a miss, but no value that has taken the usual time."""
+It still refuses a value that comes too soon after a miss, but not one that has taken the usual 0.4 s."""
 from machine import sleep
 
 SETUP = {"options": {"herd-protect": "page:*"}}
