@@ -2,6 +2,7 @@
 
 #include "server/base/check.h"
 #include "server/base/lock.h"
+#include "server/base/machine.h"
 #include "server/base/pages.h"
 
 /* 32-bit refs in units of 4 bytes can address this much */
@@ -19,18 +20,36 @@ static size_t list_bytes(const struct segment_pool *pool)
     return ((size_t)pool->segments_max + 1) * sizeof *pool->next;
 }
 
+/* Each zone may become a mapping of its own, and by default a process can have only 65,530 of them. */
+static uint64_t choose_zone_bytes(void)
+{
+    enum { ZONES_MAX = 16384 };
+    uint64_t machine = machine_memory("").bytes, bytes = PAGE_HUGE;
+
+    while (bytes < ARENA_BYTES && machine / bytes > ZONES_MAX)
+        bytes *= 2;
+    return bytes;
+}
+
+static size_t zone_list_bytes(const struct segment_pool *pool)
+{
+    return ARENA_BYTES / PAGE_HUGE * sizeof *pool->cold_in;
+}
+
 bool segment_pool_init(struct segment_pool *pool, uint32_t segment_bytes, uint64_t memory, uint32_t shards)
 {
     uint64_t arena = memory < ARENA_BYTES ? memory : ARENA_BYTES;
 
-    *pool = (struct segment_pool){.segment_bytes = segment_bytes,
+    *pool = (struct segment_pool){.zone_bytes = choose_zone_bytes(),
+                                  .segment_bytes = segment_bytes,
                                   .segments_max = (uint32_t)(arena / segment_bytes) - 1,
                                   .shards = shards,
                                   .fresh = 1};
     pthread_mutex_init(&pool->lock, NULL);
     pool->reserved = pages_reserve_part(reserved_bytes(), arena + ARENA_SLACK + PAGE_HUGE);
     pool->next = pages_reserve(list_bytes(pool));
-    if (pool->reserved == NULL || pool->next == NULL)
+    pool->cold_in = pages_reserve(zone_list_bytes(pool));
+    if (pool->reserved == NULL || pool->next == NULL || pool->cold_in == NULL)
         return false;
     /* Segment 1 starts at the beginning of a huge page. */
     pool->arena = (uint8_t *)pool->reserved + PAGE_HUGE - segment_bytes;
@@ -43,6 +62,7 @@ void segment_pool_destroy(struct segment_pool *pool)
 {
     pages_release(pool->reserved, reserved_bytes());
     pages_release(pool->next, list_bytes(pool));
+    pages_release(pool->cold_in, zone_list_bytes(pool));
     pthread_mutex_destroy(&pool->lock);
 }
 
@@ -60,6 +80,18 @@ static void push(struct segment_pool *pool, uint32_t *list, uint32_t number)
     *list = number;
 }
 
+/* Call it under the lock, so that the kernel gets the advice for a zone in the right order. */
+static void set_cold(struct segment_pool *pool, uint32_t number, bool is_cold)
+{
+    uint64_t zone = (uint64_t)(number - 1) * pool->segment_bytes / pool->zone_bytes;
+    uint32_t *count = &pool->cold_in[zone];
+
+    CHECK(is_cold || *count > 0);
+    if (is_cold ? ++*count == 1 : --*count == 0)
+        madvise(pool->arena + pool->segment_bytes + zone * pool->zone_bytes, pool->zone_bytes,
+                is_cold ? MADV_NOHUGEPAGE : MADV_HUGEPAGE);
+}
+
 uint32_t segment_pool_take(struct segment_pool *pool)
 {
     uint32_t number;
@@ -70,6 +102,7 @@ uint32_t segment_pool_take(struct segment_pool *pool)
         pool->warm_count--;
     } else if (pool->cold != 0) {
         number = pop(pool, &pool->cold);
+        set_cold(pool, number, false);
     } else if (pool->fresh <= pool->segments_max) {
         number = pool->fresh++;
     } else {
@@ -105,7 +138,7 @@ bool segment_pool_has_surplus(const struct segment_pool *pool)
     return is_warmer_than(pool, segment_pool_room(pool));
 }
 
-/* The system call takes long, so it is made without the lock. Meanwhile, the segment is in no list. */
+/* Returning the memory takes long, so it is done without the lock. Meanwhile, the segment is in no list. */
 bool segment_pool_trim(struct segment_pool *pool, int64_t keep)
 {
     uint32_t number = 0;
@@ -116,6 +149,7 @@ bool segment_pool_trim(struct segment_pool *pool, int64_t keep)
     if (pool->warm != 0) {
         number = pop(pool, &pool->warm);
         pool->warm_count--;
+        set_cold(pool, number, true);
     }
     pthread_mutex_unlock(&pool->lock);
     if (number == 0)

@@ -5,6 +5,10 @@
  * shard. Shards that share a pool need only the average. And a segment that one of them has freed goes to the
  * next one with its memory, without a page fault.
  *
+ * The arena has huge pages. The kernel makes one from any 2 MB, even if only one small page of them is in
+ * use. That would refill the *cold* segments, whose memory was returned. So the arena is divided into
+ * *zones*, and a zone gets no new huge pages while it has a cold segment.
+ *
  * Any thread may call these functions. A shard needs the lock of the pool about twice for each segment that
  * it fills. No other lock is taken under it. */
 #ifndef CORRAL_SEGMENT_POOL_H
@@ -16,9 +20,11 @@
 #include <stdint.h>
 
 struct segment_pool {
-    uint8_t *arena; /* segment 0 is never used */
-    void *reserved; /* the reserved addresses that contain the arena */
-    uint32_t *next; /* for each free segment, the next one of its list. 0: none */
+    uint8_t *arena;    /* segment 0 is never used */
+    void *reserved;    /* the reserved addresses that contain the arena */
+    uint32_t *next;    /* for each free segment, the next one of its list. 0: none */
+    uint32_t *cold_in; /* for each zone, the number of its cold segments */
+    uint64_t zone_bytes;
     uint32_t segment_bytes;
     uint32_t segments_max; /* number of segments that the arena can address */
     uint32_t shards;       /* that use this pool */
