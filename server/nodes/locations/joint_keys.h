@@ -225,8 +225,8 @@ bool joint_keys_breaker_is_open(struct joint_keys *joint_keys, const struct node
 void joint_keys_note_refusal(struct joint_keys *joint_keys, const struct node_id *home, uint8_t db,
                              struct slice name, instant now);
 void joint_keys_end_refusal(struct joint_keys *joint_keys, const struct node_id *home);
-/* Returns true if the home has been refusing for at least this time, and has done so again within it.
- * Renews the refusal then. */
+/* Returns true if the refusal has lasted for `least`, and the last refused question is more recent than
+ * that. The refusal then counts as renewed. */
 bool joint_keys_renew_refusal(struct joint_keys *joint_keys, const struct node_id *home, span least,
                               instant now);
 struct refused_key {
@@ -235,7 +235,7 @@ struct refused_key {
     size_t len;
     uint8_t name[STORE_KEY_MAX];
 };
-/* Returns true if some refusal began or was renewed within this time. Sets *key to its latest key. */
+/* Returns true if some refusal was renewed within this time. Sets *key to the last refused key. */
 bool joint_keys_find_refusal(struct joint_keys *joint_keys, span within, instant now,
                              struct refused_key *key);
 /* Says of which granules this node is the home. joint_keys_asks() refuses their keys. */

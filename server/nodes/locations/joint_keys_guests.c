@@ -80,7 +80,7 @@ void joint_keys_note_refusal(struct joint_keys *j, const struct node_id *home, u
     if (h->refusal != NULL && since(now, h->refusal->last).ms < REFUSAL_GAP_MS)
         *r = *h->refusal;
     else
-        *r = (struct refusal){.began = now, .renewed = now};
+        *r = (struct refusal){.began = now};
     r->last = now;
     r->len = joint_keys_make_id(r->id, db, name);
     free(h->refusal);

@@ -43,7 +43,7 @@ struct away {
 /* See joint_keys_note_refusal(). */
 struct refusal {
     instant began, last;
-    instant renewed; /* when it began, or when a script last gave the home up */
+    instant renewed; /* when a script last failed because of this refusal; ms 0: none has */
     instant probed;
     size_t len;
     uint8_t id[]; /* of the latest refused key */

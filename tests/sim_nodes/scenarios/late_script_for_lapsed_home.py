@@ -27,6 +27,10 @@ def play(s):
     for failures in 1, 2:
         with s.routes([(1, home)], cuts=1):
             s.until_logged(home, "cause=lapsed")
+            s.client(joint).send(["MSETNX", "{06S}new", 1, next(keys), 1])
+            sleep(0.1)
+            with s.within(STALL):  # no script has needed the home yet
+                assert scripters[0]("EVAL", SCRIPT, 1, counter, counter)
             for n in range(failures):
                 sleep(3 * n)
                 begin(scripters[:1])

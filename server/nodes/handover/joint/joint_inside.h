@@ -133,10 +133,10 @@ bool joint_any_key(void *arg, uint8_t db, struct slice name);
 /* Call it with the end of each JOIN. */
 void joint_note_answer(struct worker *w, const struct question *q, enum call_end end);
 /* For a script that waits for this member. Returns true if the member has refused keys for so long that it
- * must have lost its leases. This renews the refusal, so that the next scripts do not fail at once, too. */
+ * must have lost its leases. The next late scripts then wait, so that they do not fail, too. */
 bool joint_give_up_lapsed_home(const struct exec *x, uint16_t home);
-/* Returns true if this is the joint node, no slots move, and the key of a recent refusal is still missing.
- * Asks for that key now and then, to learn when its home has recovered. */
+/* Returns true if this is the joint node, no slots move, and a script has just failed because a home
+ * refuses. Asks for the refused key now and then, to learn when the home has recovered. */
 bool joint_probe_refusing_home(struct exec *x);
 
 /* ---- joint_tags.c ---- */

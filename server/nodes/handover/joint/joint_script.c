@@ -39,7 +39,7 @@ struct bringing {
     struct exec *x;
     int64_t until_ms;
     bool answers;    /* false: a key cannot come in time */
-    uint16_t silent; /* the member that is silent or refuses, or NOBODY */
+    uint16_t silent; /* the index of the silent or refusing member, or NOBODY */
     span rest;       /* for open_breaker() */
 };
 
