@@ -5,8 +5,8 @@
  * shard. Shards that share a pool need only the average. And a segment that one of them has freed goes to the
  * next one with its memory, without a page fault.
  *
- * The arena has huge pages. The kernel makes one from any 2 MB, even if only one small page of them is in
- * use. That would refill the *cold* segments, whose memory was returned. So the arena is divided into
+ * The arena has huge pages. The kernel makes one from any range of 2 MB, even if only one of its small pages
+ * is in use. That would refill the *cold* segments, whose memory was returned. So the arena is divided into
  * *zones*, and a zone gets no new huge pages while it has a cold segment.
  *
  * Any thread may call these functions. A shard needs the lock of the pool about twice for each segment that
