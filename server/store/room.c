@@ -294,6 +294,16 @@ static bool evict_for(struct shard *s, uint64_t weight)
     return true;
 }
 
+/* A new ghost table must count before it is touched. The segments that were freed for it must also return to
+ * the system by then, and a fast writer gets there before the next tick. */
+static void make_room_for_ghost(struct shard *s)
+{
+    struct segment_pool *pool = s->log.pool;
+
+    shard_refresh_budget(s);
+    (void)segment_pool_trim(pool, segment_pool_room(pool) + segment_pool_tolerance(pool));
+}
+
 /* If several workers write to a shard, it also makes room for the next few items, but for at most a
  * thousandth of its capacity. Then the cache lines of the ghost, the oldest segment and the removals move to
  * this core only once for all of them. */
@@ -304,7 +314,7 @@ bool shard_make_room(struct shard *s, uint64_t weight)
     if (s->weight + weight <= s->capacity)
         return true;
     if (__builtin_expect(has_untouched_ghost(s), 0))
-        shard_refresh_budget(s); /* the new table must count before it is touched */
+        make_room_for_ghost(s);
     if (s->store->shards_len == 1)
         return evict_for(s, weight);
     if (more > s->capacity / 1024)

@@ -102,6 +102,23 @@ static void large_values_get_memory_only_after_evictions(void **state)
     }
 }
 
+/* Soon after the first evictions, these policies allocate a large table of ghosts. A fast writer fills it
+ * before the next tick. */
+static void a_writer_returns_the_memory_that_the_ghosts_need(void **state)
+{
+    static const char *const policies[] = {"adaptive", "s3fifo", "clock2q", "twoq"};
+
+    (void)state;
+    for (size_t p = 0; p < sizeof policies / sizeof policies[0]; p++) {
+        struct rig r = rig_new(32 * MIB, policies[p], 1);
+        for (uint32_t k = 0; k % 1000 != 0 || stats_of(&r).evicted < 100000; k++)
+            put(&r, "small", k, 10);
+        assert_true(stats_of(&r).policy_bytes > 3 * SEGMENT);
+        expect_within(&r, 32 * MIB, policies[p]);
+        rig_free(&r);
+    }
+}
+
 /* Other parts of the process need memory. The store returns as much as requested at once, without a tick.
  * But it does not return everything that exceeds its limit, because the caller would have to wait too
  * long. */
@@ -246,6 +263,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_writer_evicts_instead_of_copying_many_large_segments),
         cmocka_unit_test(large_values_get_memory_only_after_evictions),
+        cmocka_unit_test(a_writer_returns_the_memory_that_the_ghosts_need),
         cmocka_unit_test(the_store_frees_as_much_as_others_allocate),
         cmocka_unit_test(large_values_are_freed_within_the_limit),
         cmocka_unit_test(the_memory_of_deleted_keys_is_returned),
