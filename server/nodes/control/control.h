@@ -88,6 +88,8 @@ void control_link_refused(struct control *control, const struct node_id *id);
 bool control_saw_refusal(struct control *control, const struct node_id *id, int64_t within_ms);
 /* Returns true if the node is a member and is not suspect, so it answers probes. */
 bool control_is_alive(struct control *control, const struct node_id *id);
+/* Returns for how long the node has been suspect or dead, or 0. */
+int64_t control_suspect_ms(struct control *control, const struct node_id *id);
 /* Pings a node whose data link is silent. Its control thread answers even if its workers are busy. Call it
  * every CONTROL_PING_MS. Returns what the earlier pings have shown. */
 enum { CONTROL_PING_MS = 25 };

@@ -43,7 +43,9 @@ enum {
 
 struct known_member {
     struct node_id id;
-    uint8_t state; /* enum member_state */
+    uint64_t incarnation;
+    uint8_t state;            /* enum member_state */
+    int64_t suspect_since_ms; /* 0: it is neither suspect nor dead */
     /* For control_ping(): when a worker last asked for a ping, and the result of the last one. */
     int64_t ping_asked_ms, pinged_ms;
     struct ping_report pings;

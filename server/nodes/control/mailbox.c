@@ -198,7 +198,7 @@ bool control_saw_refusal(struct control *c, const struct node_id *id, int64_t wi
            clock_ticks_ms() - c->refused_ms < within_ms;
 }
 
-/* The caller has the lock. Returns NULL if the node is no member. */
+/* Workers must have the lock. Returns NULL if the node is no member. */
 static struct known_member *find_known(const struct control *c, const struct node_id *id)
 {
     for (size_t i = 0; i < c->known_count; i++) {
@@ -214,6 +214,16 @@ bool control_is_alive(struct control *c, const struct node_id *id)
     LOCKED(&c->lock);
 
     return (known = find_known(c, id)) != NULL && known->state == MEMBER_ALIVE;
+}
+
+int64_t control_suspect_ms(struct control *c, const struct node_id *id)
+{
+    const struct known_member *known;
+    LOCKED(&c->lock);
+
+    if ((known = find_known(c, id)) == NULL || known->suspect_since_ms == 0)
+        return 0;
+    return clock_steady().ms - known->suspect_since_ms;
 }
 
 /* All workers share the pings for a node. */
@@ -334,6 +344,18 @@ static void list_member(struct member_list *list, const struct record *r)
     list->count++;
 }
 
+static int64_t suspect_since_ms(const struct control *c, const struct record *r)
+{
+    const struct known_member *old;
+
+    if (r->state != MEMBER_SUSPECT && r->state != MEMBER_DEAD)
+        return 0;
+    old = find_known(c, &r->id);
+    if (old == NULL || old->suspect_since_ms == 0 || old->incarnation != r->incarnation)
+        return clock_steady().ms;
+    return old->suspect_since_ms;
+}
+
 void mailbox_show_members(struct control *c)
 {
     struct membership *members = cluster_membership(c->cluster);
@@ -359,7 +381,10 @@ void mailbox_show_members(struct control *c)
     cursor = 0;
     for (size_t i = 0; known != NULL && i < count; i++) {
         r = membership_next(members, &cursor);
-        known[i] = (struct known_member){.id = r->id, .state = r->state};
+        known[i] = (struct known_member){.id = r->id,
+                                         .incarnation = r->incarnation,
+                                         .state = r->state,
+                                         .suspect_since_ms = suspect_since_ms(c, r)};
     }
     LOCKED(&c->lock);
     memcpy(c->status.members, seen.members, sizeof seen.members);

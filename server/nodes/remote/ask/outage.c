@@ -82,6 +82,8 @@ static bool may_take_detour(const struct exec *x, uint16_t node)
  * a firewall or a proxy, so the next attempt to connect decides. */
 static enum outage outage_of_link(const struct exec *x, uint16_t node, const struct link *l)
 {
+    if (link_is_up(l)) /* a detour sends no pings, but a script must know for how long the node is mute */
+        (void)control_ping(x->server->control, &l->node);
     if (x->worker->routes.routes->view->members[node].state == VIEW_LEAVING || l->was_reset)
         return OUTAGE_SUSPECTED;
     if (!control_is_alive(x->server->control, &l->node) ||

@@ -129,6 +129,15 @@ int64_t link_now_max_mute_ms(const struct worker *w)
     return MAX(hold_ms, loan_ms + MARGIN_MS);
 }
 
+/* Pings may show only a part of a long silence, because their count restarts after each pause. */
+static int64_t mute_or_suspect_ms(struct link *l, instant now)
+{
+    int64_t mute_ms = link_path_mute_ms(l, now);
+    int64_t suspect_ms = control_suspect_ms(l->links->worker->server->control, &l->node);
+
+    return MAX(mute_ms, MIN(suspect_ms, now.ms - l->heard_ms));
+}
+
 /* If the node was mute before the script began to wait, that time counts, too, because other requests have
  * been waiting since then. But it may just have returned, so it gets the time to answer one more ping. */
 static bool is_in_vain(struct link *l, const struct call *call, int64_t waited_ms)
@@ -139,7 +148,7 @@ static bool is_in_vain(struct link *l, const struct call *call, int64_t waited_m
         return true;
     if (waited_ms < CONTROL_PING_MS)
         return false;
-    return link_path_mute_ms(l, now) >= link_now_max_mute_ms(l->links->worker) &&
+    return mute_or_suspect_ms(l, now) >= link_now_max_mute_ms(l->links->worker) &&
            waited_ms >= 3 * CONTROL_PING_MS;
 }
 
