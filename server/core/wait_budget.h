@@ -11,7 +11,7 @@
  *    break gets it back when no request has failed for `cluster-forward-timeout`.
  * 3. Only waits for unavailable keys are limited. A wait for a busy node, a lease or an element is not.
  * 4. A request that another node has forwarded uses the budget of its client: see PEER_NO_BUDGET.
- * 5. The budget never changes the time until which another node may execute a request. That deadline guards
+ * 5. The budget never extends the time until which another node may execute a request. That deadline guards
  *    against late execution. */
 #ifndef CORRAL_WAIT_BUDGET_H
 #define CORRAL_WAIT_BUDGET_H

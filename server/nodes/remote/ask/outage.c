@@ -14,7 +14,7 @@
 #include "server/nodes/remote/link/link.h"
 
 enum {
-    LAST_TRY_MS = 75,   /* for a read whose client has waited long enough already */
+    LAST_TRY_MS = 75,   /* for a request whose time is used up */
     FAILOVER_LEASES = 2 /* after this time, the successor of a failed node should have its leases */
 };
 
@@ -199,6 +199,20 @@ static int64_t time_left_ms(const struct exec *x, instant deadline, bool writes,
     return ms > 0 && ms < max_ms ? ms : max_ms;
 }
 
+/* For a write whose pipeline has used up cluster-hold-ms. A detour still gets the usual time, because the
+ * relay may be slow. But the relay waits only briefly for a mute node. Returns how much of `ms` the write
+ * gets. */
+static int64_t limit_write_at_relay(const struct exec *x, const struct ask *a, const struct link *l,
+                                    int64_t ms, struct call_options *o)
+{
+    if (a->through)
+        o->marks |= PEER_NO_BUDGET;
+    if (x->asked == NULL || !link_is_up(l))
+        return ms;
+    (void)control_ping(x->server->control, &l->node); /* the usual first ping would come too late */
+    return MIN(ms, LAST_TRY_MS);
+}
+
 /* All attempts over bad links and detours share the time. A read spends half of it on the direct link, so
  * that it can still take a detour. A write must not be executed after its error, so it gets a short deadline.
  * If a busy node refuses it as late, it is sent again with the usual one. */
@@ -220,6 +234,8 @@ void outage_limit_call(const struct exec *x, const struct ask *a, uint16_t node,
     }
     if (is_bad || follows_detour || has_poor_path(x, l))
         ms = time_left_ms(x, deadline, writes, ms);
+    if (writes && !wait_budget_allows(x, x->steady, (span){silence_max_ms(x) - LAST_TRY_MS}))
+        ms = limit_write_at_relay(x, a, l, ms, o);
     if (!is_bad && !writes && ms > max_ms / 2)
         ms = max_ms / 2;
     o->silence_ms = (uint32_t)ms;
