@@ -22,7 +22,8 @@
 #include "server/nodes/handover/hidden.h"
 #include "cluster/cluster.h"
 
-enum { LOOK_MS = 50 /* between two checks of a key that could not be pulled */ };
+/* Between two checks of a key that has not arrived. Each one pings the donor, to find a lossy path. */
+enum { LOOK_MS = CONTROL_PING_MS };
 
 bool handover_init(struct server *server)
 {
