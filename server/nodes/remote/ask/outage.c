@@ -14,7 +14,7 @@
 #include "server/nodes/remote/link/link.h"
 
 enum {
-    LAST_TRY_MS = 75,   /* for a request whose time is used up */
+    LAST_TRY_MS = 75,   /* for a request that has used up its time */
     FAILOVER_LEASES = 2 /* after this time, the successor of a failed node should have its leases */
 };
 
@@ -199,7 +199,7 @@ static int64_t time_left_ms(const struct exec *x, instant deadline, bool writes,
     return ms > 0 && ms < max_ms ? ms : max_ms;
 }
 
-/* For a write whose pipeline has used up cluster-hold-ms. A detour still gets the usual time, because the
+/* For a write in a pipeline that has used up cluster-hold-ms. A detour still gets the usual time, because the
  * relay may be slow. But the relay waits only briefly for a mute node. Returns how much of `ms` the write
  * gets. */
 static int64_t limit_write_at_relay(const struct exec *x, const struct ask *a, const struct link *l,
