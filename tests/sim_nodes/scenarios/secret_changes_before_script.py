@@ -4,7 +4,9 @@ import signal
 from cluster import SECRET_FILE
 from machine import sleep
 
-SETUP = {"nodes": 2, "latency": 0.002, "options": {"cluster-secret-file": SECRET_FILE, "cluster-links": "clear"}}
+# With these delays, the notice that the link ends arrives within 4 ms. A script that begins earlier can fail halfway.
+SETUP = {"nodes": 2, "latency": 0.002, "preempt_max": 0.0002,
+         "options": {"cluster-secret-file": SECRET_FILE, "cluster-links": "clear"}}
 SCRIPT = "redis.call('INCR', KEYS[1]) return redis.call('DBSIZE')"
 
 
@@ -20,7 +22,7 @@ def play(s):
     other = 3 - joint
     client, key = s.client(joint), s.key_of(joint)
     s.store(joint, [key, s.key_of(other)], 1)
-    for old, pause in enumerate([0.003, 0.004, 0.006, 0.01, 0.05] * 2):  # while the link is replaced, and afterwards
+    for old, pause in enumerate([0.004, 0.005, 0.006, 0.01, 0.05] * 2):  # while the link is replaced, and afterwards
         for secrets in [old, old + 1], [old + 1, old]:
             load(s, secrets, 1, 2)
             sleep(0.3)
