@@ -25,7 +25,7 @@ def play(s):
     room.store(s, home, keys, 100)
     with contextlib.ExitStack() as stack:
         stack.enter_context(s.routes(between([home], [joint, 3]) + between([joint], [3]), latency=LATENCY))
-        sleep(2 * LATENCY)
+        sleep(1)  # so the nodes know this latency. Otherwise, a reset leaves a member too little time to answer
         client = s.client(joint)
         client.send(["EVAL", "return redis.call('EXISTS', unpack(KEYS))", len(keys) + 1, *keys, "{06S}"])
         break_links_after(s, home, joint)
