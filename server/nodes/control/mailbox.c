@@ -198,7 +198,7 @@ bool control_saw_refusal(struct control *c, const struct node_id *id, int64_t wi
            clock_ticks_ms() - c->refused_ms < within_ms;
 }
 
-/* Workers must have the lock. Returns NULL if the node is no member. */
+/* Only the control thread may call this without the lock. Returns NULL if the node is no member. */
 static struct known_member *find_known(const struct control *c, const struct node_id *id)
 {
     for (size_t i = 0; i < c->known_count; i++) {

@@ -22,7 +22,7 @@
 #include "server/nodes/handover/hidden.h"
 #include "cluster/cluster.h"
 
-/* Between two checks of a key that has not arrived. Each one pings the donor, to find a lossy path. */
+/* The time between two checks of a key that has not arrived. A cache read pings the donor at each check. */
 enum { LOOK_MS = CONTROL_PING_MS };
 
 bool handover_init(struct server *server)
