@@ -477,57 +477,15 @@ struct transport_user cluster_user(struct cluster *c)
                                    on_alarm};
 }
 
-/* ---- the transport for membership: the same, but with its own alarm ------- */
+/* ---- start and stop ------------------------------------------------------- */
 
-static void member_send_datagram(void *ctx, const struct address *to, struct slice bytes)
+static void set_member_alarm(void *owner, int64_t at_us)
 {
-    struct cluster *c = ctx;
-
-    c->out.send_datagram(c->out.ctx, to, bytes);
-}
-
-static uint64_t member_open_stream(void *ctx, const struct address *to)
-{
-    struct cluster *c = ctx;
-
-    return c->out.open_stream(c->out.ctx, to);
-}
-
-static bool member_send_stream(void *ctx, uint64_t stream, struct slice message)
-{
-    struct cluster *c = ctx;
-
-    return c->out.send_stream(c->out.ctx, stream, message);
-}
-
-static void member_close_stream(void *ctx, uint64_t stream)
-{
-    struct cluster *c = ctx;
-
-    c->out.close_stream(c->out.ctx, stream);
-}
-
-static void member_set_alarm(void *ctx, int64_t at_us)
-{
-    struct cluster *c = ctx;
+    struct cluster *c = owner;
 
     c->member_us = at_us;
     cluster_arm(c);
 }
-
-static int64_t member_now_us(void *ctx)
-{
-    return cluster_now(ctx);
-}
-
-static uint64_t member_random_number(void *ctx)
-{
-    struct cluster *c = ctx;
-
-    return c->out.random(c->out.ctx);
-}
-
-/* ---- start and stop ------------------------------------------------------- */
 
 static bool options_make_sense(const struct cluster_options *o)
 {
@@ -549,7 +507,6 @@ struct cluster *cluster_new(const struct cluster_options *options, const struct 
                             struct transport out, struct cluster_hooks hooks)
 {
     struct membership_self unlearned = *self;
-    struct transport seam;
     const struct view *view;
     struct cluster *c;
 
@@ -564,16 +521,8 @@ struct cluster *cluster_new(const struct cluster_options *options, const struct 
     c->member_us = c->publish_us = c->alarm_us = c->claim_us = c->given_us = c->retry_us = NEVER_US;
     c->news_us = c->session_us = c->digest_us = c->ask_us = NEVER_US;
     c->epoch = options->epoch;
-    seam = (struct transport){c,
-                              member_send_datagram,
-                              member_open_stream,
-                              member_send_stream,
-                              member_close_stream,
-                              member_set_alarm,
-                              member_now_us,
-                              member_random_number};
-    c->members =
-        membership_new(&options->membership, &unlearned, seam, (struct membership_hooks){c, on_member});
+    c->members = membership_new(&options->membership, &unlearned, out,
+                                (struct membership_hooks){c, on_member, set_member_alarm});
     if (c->members == NULL || !make_room(c) || !leases_new(c) || (view = view_with(c, c->epoch)) == NULL) {
         cluster_free(&c);
         return NULL;

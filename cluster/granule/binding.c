@@ -122,15 +122,8 @@ bool cluster_voters_unclear(struct cluster *c)
 
 bool leases_lost_quorum(const struct cluster *c)
 {
-    uint32_t voters = 0;
-
-    if (!cluster_is_bound(c))
-        return false;
-    for (unsigned s = 0; s < c->leases->record.count; s++)
-        voters |=
-            (uint32_t)voter_answers(&c->leases->heard[s], cluster_now(c), LOST_LEASES * c->options.lease_us)
-            << s;
-    return !voters_are_enough(&c->leases->terms.sets, voters) && !cluster_has_quorum(c);
+    return !cluster_has_quorum(c) &&
+           !cluster_heard_voters_since(c, cluster_now(c) - LOST_LEASES * c->options.lease_us + 1);
 }
 
 /* If the voters have just changed, the new ones may not have answered yet. */

@@ -202,13 +202,6 @@ static bool lets_go(struct cluster *c, const bool *wanted, uint16_t to, bool *gr
     return false;
 }
 
-static bool is_owner(const struct cluster *c, unsigned g, const struct node_process *who)
-{
-    uint16_t owner = c->state.view->owner[g];
-
-    return owner != NOBODY && node_id_equals(&c->state.view->members[owner].id, &who->id);
-}
-
 /* Gives a granule to its owner. `goes` is true if both nodes agree about the owner, and if this node has no
  * items left to pull for the granule. So each granule has only one source. If this node is not the holder,
  * it still sends the entry that it knows. */
@@ -219,7 +212,7 @@ static void claimed(struct cluster *c, unsigned g, const struct node_process *by
     if (cluster_is_self(c, &held.holder)) {
         if (!goes) {
             c->counters.claims_refused++;
-            if (!is_owner(c, g, by)) { /* otherwise, it will get the granule soon */
+            if (c->state.view->owner[g] != view_find(c->state.view, &by->id)) { /* the owner gets it soon */
                 c->granules[g].tell = *by;
                 c->to_tell = true;
             }

@@ -161,7 +161,10 @@ void member_arm(struct membership *m)
     if (at == m->alarm_us || !m->started)
         return;
     m->alarm_us = at;
-    m->out.set_alarm(m->out.ctx, at);
+    if (m->hooks.set_alarm != NULL)
+        m->hooks.set_alarm(m->hooks.owner, at);
+    else
+        m->out.set_alarm(m->out.ctx, at);
 }
 
 /* Called if the alarm came too late. Suspect nodes may have objected in the meantime, and their messages may

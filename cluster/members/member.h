@@ -78,6 +78,8 @@ struct membership_hooks {
     void *owner;
     /* The function may read data of this module, but must not change it. */
     void (*changed)(void *owner, enum member_event, const struct record *);
+    /* For an owner that needs the transport's only alarm itself. NULL: this module sets that alarm. */
+    void (*set_alarm)(void *owner, int64_t at_us);
 };
 
 #define MEMBERSHIP_COUNTERS(X)                                                                               \

@@ -56,7 +56,7 @@ static struct membership *birth(struct members *c, unsigned node)
                                    .boots = ++c->boots[node],
                                    .address = world_address(node),
                                    .weight = 100};
-    struct membership_hooks hooks = {c, on_change};
+    struct membership_hooks hooks = {c, on_change, NULL};
     struct address seeds[3] = {world_address(0), world_address(1), world_address(2)};
 
     CHECK(c->nodes[node] == NULL);

@@ -89,8 +89,8 @@ static void start(unsigned i, uint8_t key_byte)
     open_transport(n, i, key_byte);
     self.id = n->id;
     self.address = real_transport_address(n->rt);
-    n->m =
-        membership_new(&options, &self, real_transport_seam(n->rt), (struct membership_hooks){n, on_change});
+    n->m = membership_new(&options, &self, real_transport_seam(n->rt),
+                          (struct membership_hooks){n, on_change, NULL});
     assert_non_null(n->m);
     real_transport_attach(n->rt, membership_user(n->m));
     membership_start(n->m);
