@@ -15,6 +15,9 @@ static void answer_item(struct cluster *c, const struct address *from, const str
 
     if (m->type == GRANT_TAKE_OVER)
         q = (struct grant_request){item.granule, {item.mark, m->asker, 0}, false, 0, item.data_epoch};
+    /* A voter that has left grants no new data epoch, because it will be gone when a quorum must vouch. */
+    if (c->left && !data_epoch_continues(&q.data_epoch, &c->leases->entries[item.granule].data_epoch))
+        return;
     if (cluster_life(c, &holders_at(c->table, item.granule)->holder) == HOLDER_LIVES)
         voter_on_served(&c->leases->voter, item.granule);
     a = voter_ask(&c->leases->voter, m->asker, &q, now);
