@@ -238,7 +238,8 @@ bool leases_need_us(struct cluster *c)
         staying |= (uint32_t)stays(c, r) << s;
         settled |= (uint32_t)(leases_voter_stays(c, s) && !lags) << s;
     }
-    if (leading_hands_over(c) || (voters_are_enough(sets, others) && !voters_are_enough(sets, settled)))
+    if (leading_hands_over(c) || adverts_await_voters(c) ||
+        (voters_are_enough(sets, others) && !voters_are_enough(sets, settled)))
         return true;
     return !voters_are_enough(sets, staying) && !adverts_all_rest(c, false);
 }

@@ -6,6 +6,7 @@
 
 enum {
     FRESH_US = 4 * 1000 * 1000, /* the state of a node counts for this time */
+    AGAIN_US = 100 * 1000,      /* a stopping node repeats its question */
     POLLED = 10                 /* number of nodes that are asked again at once, besides the voters */
 };
 
@@ -66,7 +67,7 @@ void adverts_tell_voters(struct cluster *c)
         struct address at = leases_voter_at(c, s);
 
         if (!leases_voter_is_self(c, s))
-            tell(c, &at, false);
+            tell(c, &at, true);
     }
 }
 
@@ -118,12 +119,33 @@ static bool is_voter(const struct cluster *c)
     return voters_find(&voters, &c->self) < voters.count;
 }
 
+/* If this stopping node has been proposed as a voter, the joint record may have no majority without it. So it
+ * waits until each voter has replied, which a voter does only when no such proposal is open. A question from
+ * a voter is no reply. */
+bool adverts_await_voters(struct cluster *c)
+{
+    bool waits = false, asks = cluster_now(c) - c->leases->rest_asked_us >= AGAIN_US;
+
+    if (is_voter(c) || cluster_now(c) - c->drained_us >= 2 * c->options.lease_us)
+        return false;
+    for (unsigned s = 0; s < c->leases->record.count; s++) {
+        const struct record *r = leases_who_has(c, s);
+
+        waits |= r != NULL && (!adverts_heard_since(c, r, c->drained_us + 1) || adverts_say(c, r, NODE_ASKS));
+    }
+    if (waits && asks) {
+        c->leases->rest_asked_us = cluster_now(c);
+        adverts_tell_voters(c);
+    }
+    return waits;
+}
+
 /* Without a majority of the voters, granules cannot reach their next holder. So if a whole cluster stops,
  * each voter waits until all others have said that they do not move any. Returns true if this is so, and if
  * this node does not move any either. */
 bool adverts_all_rest(struct cluster *c, bool moves)
 {
-    enum { AGAIN_US = 100 * 1000, SILENT_US = 20 * 1000 * 1000 };
+    enum { SILENT_US = 20 * 1000 * 1000 };
     struct leases *l = c->leases;
     int64_t now = cluster_now(c);
     bool rest = true, asks;
@@ -209,6 +231,8 @@ void adverts_hear(struct cluster *c, const struct message_sender *from, const st
     *advert = (struct voter_advert){r->incarnation >> 16, m->list, cluster_now(c), m->flags, m->seeds};
     if (m->record.number > 0)
         leases_adopt(c, &m->record);
+    if ((m->flags & NODE_STOPS) && choose_on_stop(c, &from->id))
+        return; /* see adverts_await_voters() */
     if ((m->flags & NODE_ASKS) ||
         (c->leases->record.number > 0 && voters_replace(&c->leases->record, &m->record)))
         tell(c, &from->address, false);

@@ -150,6 +150,27 @@ void choose_search(struct cluster *c)
     choose_record(c, &c->leases->record);
 }
 
+static bool adds_voter(const struct voters_record *r, const struct node_id *id)
+{
+    unsigned place = voters_find(r, id);
+
+    return voters_are_joint(r) && place < r->count && r->voter[place].sets == VOTER_NOW;
+}
+
+/* A record that some voter has accepted may be chosen later, even if its proposal has timed out. */
+bool choose_on_stop(struct cluster *c, const struct node_id *stopping)
+{
+    struct leading *lead = &c->leases->leading;
+    const struct choice *own = &c->leases->memory.choice;
+    bool is_proposed = lead->active && adds_voter(&lead->proposal.next, stopping);
+
+    if (adds_voter(&lead->begun, stopping) && lead->begun.number > c->leases->record.number)
+        return true;
+    if (is_proposed && !lead->proposal.asks && lead->proposal.before.round == 0)
+        is_proposed = lead->active = false;
+    return is_proposed || (own->accepted.round > 0 && adds_voter(&own->next, stopping));
+}
+
 void choose_decide(struct cluster *c, int64_t now)
 {
     struct leading *lead = &c->leases->leading;

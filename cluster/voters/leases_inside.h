@@ -95,7 +95,7 @@ struct leases {
     uint32_t items_id[GRANULES_MAX]; /* the values that were published last */
     bool will_save;                  /* this node has left, and its items will be saved; see leases_save.c */
     int64_t started_us;
-    int64_t rest_since_us, rest_asked_us; /* for adverts_all_rest() */
+    int64_t rest_since_us, rest_asked_us; /* for a node that stops */
     int64_t whole_us;              /* for leases_wait_for_items(): since when all granules have been served */
     struct cluster_kept *kept;     /* what this voter has read from the save-file, until it starts */
     bool has_standbys;             /* the option standby is on */
@@ -200,7 +200,8 @@ void seeds_recover(struct cluster *);
 /* Returns true if this node could be a voter now. */
 bool adverts_self_is_ready(const struct cluster *);
 /* These send the present record, and the state of this node: to a node that may have an older record, to the
- * voters, or to all nodes. The last one begins with the voters, because they have to answer the others. */
+ * voters, or to all nodes. The last one begins with the voters, because they have to answer the others.
+ * Voters are asked to reply. */
 void adverts_tell_record(struct cluster *, const struct address *to);
 void adverts_tell_voters(struct cluster *);
 void adverts_tell_all(struct cluster *);
@@ -209,6 +210,7 @@ void adverts_ask(struct cluster *);
 bool adverts_heard_since(const struct cluster *, const struct record *, int64_t since_us);
 /* Asks the living nodes for which that is false. */
 void adverts_ask_unheard(struct cluster *, int64_t since_us);
+bool adverts_await_voters(struct cluster *);
 /* Returns what this process has said, or NULL if it has said nothing yet. */
 const struct voter_advert *adverts_of(const struct cluster *, const struct record *);
 /* Returns true if the node has lately sent one of these flags of enum NODE_... */
@@ -228,6 +230,8 @@ int64_t leases_gone_us(const struct cluster *, int64_t since_us);
 void choose_record(struct cluster *, const struct voters_record *next);
 /* Asks the voters which change they have begun, and changes nothing. */
 void choose_search(struct cluster *);
+/* Drops a proposal that would make the stopping node a voter. Returns true if it is too late for that. */
+bool choose_on_stop(struct cluster *, const struct node_id *stopping);
 void choose_decide(struct cluster *, int64_t now_us);
 void leases_say(struct cluster *, const struct address *to, const struct voter_message *);
 void leases_about_voters(struct cluster *, const struct message_sender *, const struct voter_message *);
