@@ -16,12 +16,16 @@ static inline bool has_source(const struct handover *h, const struct routes *r, 
            !atomic_load_explicit(&h->void_source[db][granule], memory_order_relaxed);
 }
 
+/* After a flush, nothing is pulled from the donor. But a promoted replica may have items that were stored
+ * since, so this node is then the source itself. */
 static inline uint16_t source_of(const struct handover *h, const struct routes *r, uint8_t db,
                                  struct slice name)
 {
     unsigned granule = routes_granule(r, slot_of_key(name));
 
-    return r->holders[granule] == ROUTE_HERE && has_source(h, r, db, granule) ? r->source[granule] : NOBODY;
+    if (r->holders[granule] != ROUTE_HERE || r->source[granule] == NOBODY)
+        return NOBODY;
+    return has_source(h, r, db, granule) ? r->source[granule] : h->hidden != NULL ? r->self : NOBODY;
 }
 
 /* Returns the id of the key in `pulls` for this handover. */
