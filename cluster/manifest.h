@@ -20,9 +20,6 @@ struct manifest_entry {
     uint32_t items_id;             /* only at the holder: see struct cluster_state */
     bool has_items;                /* the replica's items belong to this data epoch */
     uint8_t transfer; /* only at the holder: enum transfer_role, also before it knows the data epoch */
-    /* Only at the standby: the holder has flushed a database during its pull, and the standby has not flushed
-     * it as a donor of this granule. */
-    bool lacks_flush;
     /* The last two are only set at the standby, and are the same for all granules. */
     bool is_second;       /* the previous standby may still have the manifest, and fails over first */
     uint32_t fence_count; /* how many standbys the holder had fenced */

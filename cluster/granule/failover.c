@@ -251,9 +251,7 @@ void failover_won(struct cluster *c, unsigned g)
 
     CHECK(data_epoch_compare(&c->granules[g].lease.copied, &failover->claim.manifest_entry.data_epoch) == 0);
     serving_lease_enter(&c->granules[g].lease, LEASE_SERVING);
-    if (was_donor && failover->claim.manifest_entry.lacks_flush)
-        loss_expect(c, g);
-    else if (was_donor) /* the items that the dead node has not pulled are valid again */
+    if (was_donor) /* the items that the dead node has not pulled are valid again */
         c->granules[g].lease.items_id = c->granules[g].yielded.items_id;
     loss_give_up_on(c, g, &source);
     if (cluster_is_self(c, &source) || cluster_life(c, &source) != HOLDER_LIVES)

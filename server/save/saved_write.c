@@ -235,11 +235,12 @@ static struct wire_item wire_item_of_item(const struct writing *w, const struct 
 }
 
 /* A node may still have some items of granules that others serve now, or have served in the meantime. */
-static bool is_ours(const struct writing *w, struct slice key)
+static bool is_ours(const struct writing *w, uint8_t db, struct slice key)
 {
     unsigned g = w->kept != NULL ? slot_of_key(key) / (SLOTS / w->kept->granules) : 0;
 
-    return w->kept == NULL || (w->kept->granule[g].items.number > 0 && !handover_has_old_items(w->server, g));
+    return w->kept == NULL ||
+           (w->kept->granule[g].items.number > 0 && !handover_has_old_items(w->server, db, g));
 }
 
 /* Just after the option keep has changed, some keys are not there yet. */
@@ -266,8 +267,8 @@ static void save_item(void *arg, const struct scan_item *item)
     struct wire_item p, age;
     size_t size, age_size;
 
-    if (w->why != NULL || w->database[item->db] < 0 || !is_in_pass(w, item) || !is_ours(w, item->key) ||
-        is_in_journal(w, item))
+    if (w->why != NULL || w->database[item->db] < 0 || !is_in_pass(w, item) ||
+        !is_ours(w, item->db, item->key) || is_in_journal(w, item))
         return;
     if (w->is_full && w->pass != PASS_KEPT) {
         w->left_out++;

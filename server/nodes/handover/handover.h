@@ -92,7 +92,9 @@ void handover_after(struct server *server, const struct routes *before, const st
  * serve; set it if no other node still pulls items from here. Call it only while all workers use the
  * latest routes. */
 enum sweep_result handover_sweep(struct server *server, struct store_local *local, bool all);
-/* Returns true if the granule has returned, and old items of it have not been dropped yet. */
-bool handover_has_old_items(const struct server *server, unsigned granule);
+/* Has the sweep drop the granule's leftovers in this database. The granule stays closed until then. */
+void handover_flush_leftovers(struct server *server, unsigned db, unsigned granule);
+/* Returns true if the granule has returned, and its old items in this database have not been dropped yet. */
+bool handover_has_old_items(const struct server *server, unsigned db, unsigned granule);
 
 #endif

@@ -4,6 +4,7 @@
 
 #include "protocol/key_names.h"
 #include "server/core/state.h"
+#include "server/nodes/handover/flushes.h"
 #include "server/nodes/handover/handover.h"
 #include "server/nodes/handover/move.h"
 #include "server/nodes/handover/pulls.h"
@@ -76,6 +77,8 @@ struct handover {
     uint32_t items_id[GRANULES_MAX];
     /* Those of `leftovers` that this node will serve as soon as their old items are dropped. */
     bool closed[GRANULES_MAX];
+    /* See handover_flush_leftovers(). If a granule has such marks, a sweep drops only these databases. */
+    struct flushes late_flushes;
     bool has_guests[GRANULES_MAX]; /* this node will serve these as soon as it has put their guests away */
     bool swept[GRANULES_MAX];      /* the granules that the current sweep drops */
     uint64_t sweep_at;             /* its position in the store */

@@ -135,11 +135,17 @@ static void mark_guests(struct server *server, const struct routes *before, cons
 static void keep_own(struct handover *h, const struct routes *next)
 {
     for (unsigned g = 0; g < h->granules; g++) {
-        if (!h->leftovers[g] || h->items_id[g] == 0 || h->items_id[g] != next->items_id[g] ||
-            next->holders[g] != ROUTE_HERE)
+        bool is_valid = h->items_id[g] != 0 && h->items_id[g] == next->items_id[g];
+
+        if (!h->leftovers[g] || next->holders[g] != ROUTE_HERE)
             continue;
-        h->leftovers[g] = false;
-        h->leftovers_len--;
+        if (is_valid && !flushes_have_any(&h->late_flushes, g)) {
+            h->leftovers[g] = false;
+            h->leftovers_len--;
+        } else if (!is_valid && flushes_have_any(&h->late_flushes, g)) { /* all databases must be swept */
+            flushes_forget(&h->late_flushes, g);
+            h->swept_len = 0;
+        }
     }
 }
 

@@ -19,6 +19,21 @@ enum {
     SWEEP_BYTES = 128 * 1024,
 };
 
+static unsigned granule_of(const struct handover *h, struct slice name)
+{
+    return slot_of_key(name) / (SLOTS / h->granules);
+}
+
+static bool has_late_flush(const struct handover *h, unsigned g)
+{
+    return flushes_have_any(&h->late_flushes, g);
+}
+
+static bool sweep_drops(const struct handover *h, uint8_t db, unsigned g)
+{
+    return h->swept[g] && (!has_late_flush(h, g) || flushes_have(&h->late_flushes, db, g));
+}
+
 /* ---- the last copy of kept items ---- */
 
 static bool must_set_aside(const struct server *server, unsigned g)
@@ -31,7 +46,7 @@ static bool must_set_aside(const struct server *server, unsigned g)
 
 static bool is_last_copy(const struct server *server, const struct scan_item *item, unsigned g)
 {
-    if (!must_set_aside(server, g))
+    if (!must_set_aside(server, g) || has_late_flush(server->handover, g))
         return false;
     if (server_db_is_hidden(server, item->db))
         return server->notes != NULL && hidden_of(server)->owners[item->db] == HIDDEN_RETENTION;
@@ -72,7 +87,8 @@ void handover_set_unsaved_aside(struct server *server, const struct cluster_kept
     bool some = false;
 
     for (unsigned g = 0; atomic_load(&server->routes) != NULL && g < h->granules; g++) {
-        h->swept[g] = h->closed[g] || (h->leftovers[g] && saved->granule[g].items.number == 0);
+        h->swept[g] = (h->closed[g] && !has_late_flush(h, g)) ||
+                      (h->leftovers[g] && saved->granule[g].items.number == 0);
         some |= must_set_aside(server, g);
     }
     if (some)
@@ -87,10 +103,9 @@ struct sweeping {
     const struct server *server;
     struct joint_keys *joint_keys;
     unsigned granule_slots;
-    const bool *granules;
     uint8_t *names;
     size_t len;
-    unsigned keys;
+    unsigned keys, flushed; /* the flushed ones are no loss */
     bool full, has_last_copy;
 };
 
@@ -100,7 +115,7 @@ static void gather(void *arg, const struct scan_item *item)
     struct sweeping *s = arg;
     unsigned slot = slot_of_key(item->key), g = slot / s->granule_slots;
 
-    if (!s->granules[g] ||
+    if (!sweep_drops(s->server->handover, item->db, g) ||
         (joint_keys_in_slot(s->joint_keys, slot) && joint_keys_has_item(s->joint_keys, item->db, item->key)))
         return;
     s->has_last_copy |= is_last_copy(s->server, item, g);
@@ -112,6 +127,7 @@ static void gather(void *arg, const struct scan_item *item)
     }
     s->len = (size_t)(key_name_put(s->names + s->len, item->db, item->key) - s->names);
     s->keys++;
+    s->flushed += has_late_flush(s->server->handover, g);
 }
 
 /* Returns false if a worker keeps the gate closed for a long time. */
@@ -139,15 +155,14 @@ static bool drop_gathered(struct server *server, struct store_local *local, cons
 
 enum part { PART_LAST, PART_MORE, PART_LATER };
 
-/* Drops the items of these granules in the next part of the store. */
-static enum part drop_some(struct server *server, struct store_local *local, const bool *granules,
-                           uint64_t *cursor, uint64_t *dropped)
+/* Drops the items of the swept granules in the next part of the store. */
+static enum part drop_some(struct server *server, struct store_local *local, uint64_t *cursor,
+                           uint64_t *dropped)
 {
     static uint8_t names[SWEEP_BYTES]; /* only the control thread uses it */
     struct sweeping s = {.server = server,
                          .joint_keys = server->joint_keys,
                          .granule_slots = SLOTS / server->handover->granules,
-                         .granules = granules,
                          .names = names};
     uint64_t next = store_scan(server->store, STORE_ALL_DATABASES, *cursor, SWEEP_LOOK, long_ago, gather, &s);
 
@@ -157,31 +172,34 @@ static enum part drop_some(struct server *server, struct store_local *local, con
     }
     if (s.keys > 0 && !drop_gathered(server, local, &s))
         return PART_LATER;
-    *dropped += s.keys;
+    *dropped += s.keys - s.flushed;
     if (s.full) /* search the same part again, because it has more keys than fit into `names` */
         return PART_MORE;
     *cursor = next;
     return next == 0 ? PART_LAST : PART_MORE;
 }
 
-static bool is_swept(void *arg, uint8_t db, struct slice name, const struct note *note)
+static bool is_in_sweep(void *arg, uint8_t db, struct slice name)
 {
-    const struct handover *h = arg;
-
-    (void)db;
-    return note->party == PEER_TAKE && h->swept[slot_of_key(name) / (SLOTS / h->granules)];
+    return sweep_drops(arg, db, granule_of(arg, name));
 }
 
-/* Another node has become the key's home by a failover, while the key was at the joint node. */
-static bool has_other_home(void *arg, uint8_t db, struct slice name, const struct note *note)
+static bool is_swept(void *arg, uint8_t db, struct slice name, const struct note *note)
+{
+    return note->party == PEER_TAKE && is_in_sweep(arg, db, name);
+}
+
+/* While the key was at the joint node, it was flushed, or another node has become its home by a failover. */
+static bool must_not_return(void *arg, uint8_t db, struct slice name, const struct note *note)
 {
     struct server *server = arg;
     const struct routes *r = atomic_load(&server->routes); /* only this thread replaces the routes */
     unsigned g = routes_granule(r, slot_of_key(name));
 
-    (void)db;
     (void)note;
-    return server->handover->swept[g] && r->view->holder[g] != NOBODY && r->view->holder[g] != r->self;
+    return sweep_drops(server->handover, db, g) &&
+           (has_late_flush(server->handover, g) ||
+            (r->view->holder[g] != NOBODY && r->view->holder[g] != r->self));
 }
 
 /* Drops the retained items that no other node has confirmed. Returns false if it has to be called again. */
@@ -192,7 +210,7 @@ static bool drop_retained(struct server *server, struct store_local *local)
     if (!gate_visit_soon(server->gate))
         return false;
     retention_drop_some(server, local, is_swept, server->handover);
-    retention_forget_stays(server, local, has_other_home, server);
+    retention_forget_stays(server, local, must_not_return, server);
     gate_depart(server->gate);
     return true;
 }
@@ -201,7 +219,7 @@ static bool is_in_the_way(void *arg, struct slice name)
 {
     const struct handover *h = arg;
 
-    return h->has_guests[slot_of_key(name) / (SLOTS / h->granules)];
+    return h->has_guests[granule_of(h, name)];
 }
 
 /* Puts away the guests whose slots this node is about to serve. Returns true if there were such granules. */
@@ -247,18 +265,16 @@ static bool forget_swept(struct handover *h)
             continue;
         opens |= h->closed[g];
         h->closed_len -= h->closed[g];
-        h->leftovers_len -= h->leftovers[g];
-        h->leftovers[g] = h->closed[g] = h->swept[g] = h->is_set_aside[g] = false;
+        h->closed[g] = h->swept[g] = h->is_set_aside[g] = false;
+        if (has_late_flush(h, g)) { /* the next routes decide about the other items */
+            flushes_forget(&h->late_flushes, g);
+        } else {
+            h->leftovers_len -= h->leftovers[g];
+            h->leftovers[g] = false;
+        }
     }
     h->swept_len = 0;
     return opens;
-}
-
-static bool is_in_sweep(void *arg, struct slice name)
-{
-    const struct handover *h = arg;
-
-    return h->swept[slot_of_key(name) / (SLOTS / h->granules)];
 }
 
 /* Chooses the granules to sweep. Those that this node is about to serve come first. If no node serves a
@@ -278,7 +294,7 @@ static void begin_sweep(struct server *server, bool all)
 
         h->swept[g] = h->closed_len > 0 ? h->closed[g] : all && h->leftovers[g] && !waits;
         h->swept_len += h->swept[g];
-        if (h->swept[g])
+        if (h->swept[g] && !has_late_flush(h, g))
             h->items_id[g] = 0;
     }
     if (h->swept_len > 0)
@@ -301,16 +317,28 @@ enum sweep_result handover_sweep(struct server *server, struct store_local *loca
     if (h->swept_len == 0)
         return memchr(h->has_guests, 1, h->granules) != NULL ? SWEEP_MORE : SWEEP_IDLE;
     for (unsigned i = 0; i < SWEEP_STEPS && part == PART_MORE; i++)
-        part = drop_some(server, local, h->swept, &h->sweep_at, &h->sweep_dropped);
+        part = drop_some(server, local, &h->sweep_at, &h->sweep_dropped);
     if (part != PART_LAST || !drop_retained(server, local))
         return SWEEP_MORE;
     log_dropped(h->swept_len, h->sweep_dropped);
     return forget_swept(h) ? SWEEP_OPENS : SWEEP_MORE;
 }
 
-bool handover_has_old_items(const struct server *server, unsigned granule)
+void handover_flush_leftovers(struct server *server, unsigned db, unsigned granule)
 {
-    return server->handover->closed[granule];
+    struct handover *h = server->handover;
+
+    if (!h->leftovers[granule] || h->items_id[granule] == 0) /* there are none, or all will be dropped */
+        return;
+    flushes_add(&h->late_flushes, db, granule);
+    h->swept_len = 0; /* a running sweep may have passed some of these items */
+}
+
+bool handover_has_old_items(const struct server *server, unsigned db, unsigned granule)
+{
+    const struct handover *h = server->handover;
+
+    return has_late_flush(h, granule) ? flushes_have(&h->late_flushes, db, granule) : h->closed[granule];
 }
 
 bool handover_has_leftovers(const struct server *server)

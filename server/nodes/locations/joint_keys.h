@@ -184,8 +184,8 @@ void joint_keys_lose_all(struct joint_keys *joint_keys, bool (*lost)(void *arg, 
                          void *arg);
 /* This node begins to drop the old items of some slots. An item that returned later would outlive them, and
  * hide a newer value. So the keys of these slots are not awaited any more, unless they are noted. */
-void joint_keys_outdate(struct joint_keys *joint_keys, bool (*is_swept)(void *arg, struct slice name),
-                        void *arg);
+void joint_keys_outdate(struct joint_keys *joint_keys,
+                        bool (*is_swept)(void *arg, uint8_t db, struct slice name), void *arg);
 
 /* ---- at the joint node ---- */
 

@@ -399,12 +399,13 @@ void joint_keys_lose_all(struct joint_keys *j, bool (*lost)(void *arg, struct sl
         r->lost |= r->keys > 0;
 }
 
-void joint_keys_outdate(struct joint_keys *j, bool (*is_swept)(void *arg, struct slice name), void *arg)
+void joint_keys_outdate(struct joint_keys *j, bool (*is_swept)(void *arg, uint8_t db, struct slice name),
+                        void *arg)
 {
     LOCKED(&j->lock);
 
     for (struct away *a = j->away; a != NULL; a = a->hh.next) {
-        if (a->host == 0 && is_swept(arg, joint_keys_name_in(a->id, a->len)))
+        if (a->host == 0 && is_swept(arg, a->id[0], joint_keys_name_in(a->id, a->len)))
             a->is_outdated = a->recipient->lost = true;
     }
 }

@@ -28,7 +28,7 @@
 #include "cluster/manifest.h"
 #include "server/base/loop.h"
 #include "server/core/out.h"
-#include "server/nodes/standby/flushes.h"
+#include "server/nodes/handover/flushes.h"
 
 enum feed_kind { FEED_RECORDS = 1, FEED_MANIFEST, FEED_BEAT, FEED_DISMISS, FEED_STATUS };
 

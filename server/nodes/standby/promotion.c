@@ -58,8 +58,8 @@ static void copy_flushes(const struct replica *replica, unsigned g, bool *databa
                         flushes_have(&replica->manifest->flushes, db, g);
 }
 
-static bool close_replica(struct server *server, const struct node_process *dead, unsigned granule,
-                          struct manifest_entry *out, bool *flushed)
+bool standby_manifest_entry(struct server *server, const struct node_process *dead, unsigned granule,
+                            struct manifest_entry *out)
 {
     LOCKED(&server->standby->replicas->lock);
     struct replica *replica = find(server->standby->replicas, dead, false);
@@ -77,21 +77,6 @@ static bool close_replica(struct server *server, const struct node_process *dead
         return false;
     CHECK(replica->state == REPLICA_CLOSED);
     *out = replica->manifest->granules[granule];
-    copy_flushes(replica, granule, flushed);
-    return true;
-}
-
-bool standby_manifest_entry(struct server *server, const struct node_process *dead, unsigned granule,
-                            struct manifest_entry *out)
-{
-    bool flushed[STORE_DATABASES_MAX] = {false};
-
-    if (!close_replica(server, dead, granule, out, flushed))
-        return false;
-    if (memchr(flushed, 1, sizeof flushed) == NULL)
-        return true;
-    for (unsigned db = 0; db < STORE_DATABASES_MAX; db++)
-        out->lacks_flush |= flushed[db] && !standby_has_flushed(server, db, granule, TRANSFER_DONOR);
     return true;
 }
 
@@ -152,6 +137,20 @@ static void end_offer(struct server *server, unsigned g)
     retention_drop_some(server, server->standby->local, is_of_offer, &offer);
 }
 
+/* If this node was the donor, it serves the rest of its items again, but none that the dead node has flushed.
+ * Until those are dropped, its own standby must not use its replica of the granule. */
+static void catch_up_on_flushes(struct server *server, unsigned g, const bool *flushed)
+{
+    for (unsigned db = 0; db < STORE_DATABASES_MAX; db++) {
+        if (!flushed[db] || standby_has_flushed(server, db, g, TRANSFER_DONOR))
+            continue;
+        handover_flush_leftovers(server, db, g);
+        LOCKED(&server->standby->lock);
+        server->standby->opened[g] = 0;
+    }
+    manifest_adopt_flushes(server, g, flushed);
+}
+
 void standby_takes_over(struct server *server, unsigned g, const struct node_process *dead,
                         enum promotion promotion)
 {
@@ -160,7 +159,7 @@ void standby_takes_over(struct server *server, unsigned g, const struct node_pro
 
     set_promotion(server, g, dead, promotion, flushed);
     if (promotion == PROMOTION_SERVED)
-        manifest_adopt_flushes(server, g, flushed);
+        catch_up_on_flushes(server, g, flushed);
     if (was_offered)
         end_offer(server, g);
 }

@@ -110,9 +110,10 @@ static void a_noted_key_is_asked_back_when_the_joint_node_has_gone(void **state)
     assert_string_equal(lost(), "");
 }
 
-static bool is_not_q(void *arg, struct slice name)
+static bool is_not_q(void *arg, uint8_t db, struct slice name)
 {
     (void)arg;
+    (void)db;
     return name.data[0] != 'q';
 }
 

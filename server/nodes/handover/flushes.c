@@ -1,4 +1,4 @@
-#include "server/nodes/standby/flushes.h"
+#include "server/nodes/handover/flushes.h"
 
 void flushes_add(struct flushes *f, unsigned db, unsigned g)
 {
