@@ -249,7 +249,8 @@ static void after_routes(struct server *server, const struct routes *before, con
 
 static bool may_go(struct server *server, bool *granules, bool closed)
 {
-    return joint_lets_go(server, granules) && origins_let_go(server, granules, closed);
+    return handover_lets_go(server, granules) && joint_lets_go(server, granules) &&
+           origins_let_go(server, granules, closed);
 }
 
 static enum departure departure(struct server *server)

@@ -243,10 +243,11 @@ struct hooks {
     /* After the routes had changed, some worker still served keys by the old ones. Called when no worker does
      * so any more. */
     void (*old_routes_released)(struct server *server);
-    /* Removes granules from the set `granules` if the joint node has some of their keys, or if some of their
-     * writes have not reached the origin yet, because writes of the next holder could overtake them. If
-     * `closed` is true, this node accepts no new writes for these granules, and the function waits for the
-     * pending ones, but not for long. Returns false if no granule is left in the set. */
+    /* Removes granules from the set `granules` if they have old items, if the joint node has some of their
+     * keys, or if some of their writes have not reached the origin yet, because writes of the next holder
+     * could overtake them. If `closed` is true, this node accepts no new writes for these granules, and the
+     * function waits for the pending ones, but not for long. Returns false if no granule is left in the set.
+     */
     bool (*may_go)(struct server *server, bool *granules, bool closed);
     /* Drops some of the items that remain from granules that have moved to other nodes. `all`: from all of
      * them; otherwise only from granules that have come back to this node. */

@@ -94,6 +94,9 @@ void handover_after(struct server *server, const struct routes *before, const st
 enum sweep_result handover_sweep(struct server *server, struct store_local *local, bool all);
 /* Has the sweep drop the granule's leftovers in this database. The granule stays closed until then. */
 void handover_flush_leftovers(struct server *server, unsigned db, unsigned granule);
+/* Removes the granules that still have old items, because their next holder would pull those items.
+ * Returns false if none is left. */
+bool handover_lets_go(const struct server *server, bool *granules);
 /* Returns true if the granule has returned, and its old items in this database have not been dropped yet. */
 bool handover_has_old_items(const struct server *server, unsigned db, unsigned granule);
 

@@ -341,6 +341,18 @@ bool handover_has_old_items(const struct server *server, unsigned db, unsigned g
     return has_late_flush(h, granule) ? flushes_have(&h->late_flushes, db, granule) : h->closed[granule];
 }
 
+bool handover_lets_go(const struct server *server, bool *granules)
+{
+    const struct handover *h = server->handover;
+    bool some = false;
+
+    for (unsigned g = 0; g < h->granules; g++) {
+        granules[g] &= !h->closed[g] && !has_late_flush(h, g) && !(h->leftovers[g] && h->items_id[g] == 0);
+        some |= granules[g];
+    }
+    return some;
+}
+
 bool handover_has_leftovers(const struct server *server)
 {
     return server->handover->leftovers_len > 0;
