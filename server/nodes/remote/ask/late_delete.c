@@ -79,9 +79,15 @@ static bool look_for_client(struct exec *x, const struct entry *e, const struct 
     return late_delete_waits(x->worker, x->guard);
 }
 
-/* If a new delete is handed back, it returns with a guard. */
+/* If a new delete is handed back, it returns with a guard. But one that this node has split into parts, for
+ * example as the relay of a detour, waits here instead, and so gets its guard here. */
 static bool look_for_node(struct exec *x, const struct entry *e)
 {
+    if (delete_guard_of(x) == NULL && gather_of(x) != NULL && is_late(x, e, true)) {
+        x->asked->guard =
+            (struct delete_guard){.locks_after = clock_items(), .goes_last = !wait_budget_is_charged(x)};
+        x->asked->header.marks |= PEER_GUARDED;
+    }
     if (delete_guard_of(x) != NULL)
         return late_delete_waits(x->worker, delete_guard_of(x));
     return !wait_budget_is_charged(x) && is_late(x, e, false);
