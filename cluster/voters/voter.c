@@ -436,6 +436,8 @@ void voter_withdraw(struct voter_state *s, uint64_t asker, unsigned granule,
     struct grant_entry *e = &s->entries[granule];
 
     CHECK(granule < s->granules);
+    if (e->claim_us == 0)
+        voter_release(s, asker, granule, data_epoch);
     if (e->claim_us == 0 || e->holder != asker || data_epoch_compare(&e->data_epoch, data_epoch) != 0)
         return;
     *e = (struct grant_entry){.data_epoch = e->former.data_epoch,

@@ -251,7 +251,8 @@ bool voter_renew(struct voter_state *, uint64_t asker, uint64_t marks, int64_t n
 /* Reports that the asker does not need this data epoch any more. The asker must never ask for it again,
  * because this message may arrive late. */
 void voter_release(struct voter_state *, uint64_t asker, unsigned granule, const struct data_epoch *);
-/* Reports that the asker has never served under this data epoch, and never will. See rule (9). */
+/* Reports that the asker has never served under this data epoch, and never will. See rule (9). If the
+ * claim is not open any more, this works like a release. */
 void voter_withdraw(struct voter_state *, uint64_t asker, unsigned granule, const struct data_epoch *,
                     int64_t now_us);
 /* Adds a mark to a sum of marks. The order of the marks makes no difference. */

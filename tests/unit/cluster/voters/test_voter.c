@@ -185,6 +185,19 @@ static void a_takeover_ends_when_the_standby_has_had_time_or_withdraws(void **st
     }
 }
 
+/* The voter has heard that the standby serves, so it cannot restore its former entry. */
+static void a_late_withdrawal_ends_the_grant(void **state)
+{
+    struct data_epoch bobs = data_epoch(2, BOB, 0), next = data_epoch(3, ALICE, 0);
+
+    (void)state;
+    assert_true(ask(BOB, bobs, true, 0).granted);
+    voter_withdraw(&voters[0], BOB, 1, &next, now);
+    assert_false(ask(ALICE, next, false, 0).granted);
+    voter_withdraw(&voters[0], BOB, 1, &bobs, now);
+    assert_true(ask(ALICE, next, false, 0).granted);
+}
+
 /* Two nodes claim Alice's granules. The first one gets two of them, and withdraws these one by one. */
 static void after_a_fence_a_voter_sides_with_one_standby(void **state)
 {
@@ -693,6 +706,7 @@ int main(void)
                                        TEST(it_vouches_for_what_it_has_seen),
                                        TEST(it_renews_all_that_it_vouches_for),
                                        TEST(a_release_ends_what_it_names),
+                                       TEST(a_late_withdrawal_ends_the_grant),
                                        TEST(most_voters_make_a_serving_lease),
                                        TEST(items_are_served_again_if_most_vouch),
                                        TEST(items_are_renamed_to_get_past_a_later_data_epoch),
