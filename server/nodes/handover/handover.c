@@ -176,6 +176,11 @@ static bool has_poor_path(const struct exec *x, uint16_t source)
            link_path_is_poor(link_path_look(l, x->steady), x->steady);
 }
 
+static bool is_unavailable(const struct exec *x, uint16_t source)
+{
+    return source == SOURCE_AWAITED || is_unreachable(x->worker, source) || has_poor_path(x, source);
+}
+
 /* Returns true if the request does not wait any longer for a donor that has failed or cannot be reached.
  * The standby of a failed donor offers its items within 1.5 leases. The longer wait for the donor itself must
  * not hold up the cache. */
@@ -239,8 +244,7 @@ enum handover_key handover_look_for(struct exec *x, struct slice name, bool read
     if (move_lacks_room(x->worker, key.hash))
         return HANDOVER_NO_ROOM;
     is_late = is_late || is_donor_overdue(x, &key, source, reads);
-    if (is_late &&
-        (source == SOURCE_AWAITED || is_unreachable(x->worker, source) || has_poor_path(x, source)))
+    if (is_late && is_unavailable(x, source))
         wait_budget_charge(x, wait_budget_began(x));
     if (!exec_may_park(x) || is_late)
         return stop_waiting(x, &key, id, reads, is_late);
@@ -253,6 +257,20 @@ enum handover_key handover_look_for(struct exec *x, struct slice name, bool read
     case PULLS_NO_MEMORY: break;
     }
     return stop_waiting(x, &key, id, reads, false);
+}
+
+enum handover_key handover_cut_short(struct exec *x, struct slice name)
+{
+    struct worker *w = x->worker;
+    uint16_t source = source_of(x->server->handover, w->routes.routes, x->db, name);
+    struct key key = store_key_in(x->store, x->db, name);
+
+    if (source == NOBODY || !is_unavailable(x, source))
+        return HANDOVER_COMES;
+    wait_budget_charge(x, wait_budget_began(x));
+    if (links_unreachable_ms(w->links, source) < (int64_t)option_live(x->options, cluster_forward_timeout))
+        return HANDOVER_UNREACHABLE;
+    return stop_waiting(x, &key, pull_id(w, &key), false, true);
 }
 
 bool handover_source_works(struct worker *w, struct slice name)

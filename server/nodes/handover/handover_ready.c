@@ -1,4 +1,5 @@
 /* handover_ready.c - makes sure that all keys of a request have arrived before it is executed. */
+#include "protocol/memcache_text.h"
 #include "server/core/command.h"
 #include "server/core/state.h"
 #include "server/core/transaction.h"
@@ -129,22 +130,47 @@ static bool only_times_out(const struct exec *x, const struct command *c, const 
            ((wait_is_wanted(c, rq) && c->writes != WRITES_TIME) || !request_names_kept_key(x, c, rq));
 }
 
+/* Many memcached clients give up a server after half a second (remote/ask/outage.h). With noreply, they would
+ * not learn of a failure. */
+static bool is_overdue_cache_write(struct exec *x, const struct command *c, const struct request *rq)
+{
+    return x->session->dialect == DIALECT_MEMCACHE && (command_flags(c, rq) & CMD_WRITE) &&
+           (x->session->binary || !memcache_noreply(rq)) && keys_count(command_keys(c, rq)) == 1 &&
+           !wait_budget_allows(x, wait_budget_began(x), (span){option_live(x->options, cluster_hold_ms)}) &&
+           !request_names_kept_key(x, c, rq);
+}
+
+static enum handover_key look_for_request(struct exec *x, const struct command *c, const struct request *rq)
+{
+    enum handover_key worst = look_for_keys(x, c, rq, false);
+    uint8_t room[COMMAND_KEY_ROOM];
+
+    if (worst == HANDOVER_COMES && is_overdue_cache_write(x, c, rq))
+        worst = handover_cut_short(x, command_key(c, rq, keys_word(command_keys(c, rq), 0), room));
+    if (worst == HANDOVER_COMES)
+        handover_park(x, max_wait(x, c, rq));
+    return worst;
+}
+
 bool handover_ready(struct exec *x, const struct command *command, const struct request *rq)
 {
     enum handover_key worst;
 
     if (!x->worker->routes.routes->pulls || only_times_out(x, command, rq))
         return true;
-    if (command->asks == ASK_BY_QUEUE)
-        worst = look_for_queued(x, command, rq);
-    else if ((worst = look_for_keys(x, command, rq, false)) == HANDOVER_COMES)
-        handover_park(x, max_wait(x, command, rq));
-    if (worst == HANDOVER_NO_ROOM || worst == HANDOVER_LATE)
+    worst =
+        command->asks == ASK_BY_QUEUE ? look_for_queued(x, command, rq) : look_for_request(x, command, rq);
+    if (worst > HANDOVER_COMES)
         (void)hints_note(x, command, rq);
     if (worst == HANDOVER_NO_ROOM)
         move_refuse(x, rq);
     else if (worst == HANDOVER_LATE)
         refuse_request(x, rq, "CLUSTERDOWN",
                        "a kept key is still at its previous node, which does not answer; nothing was done");
+    else if (worst == HANDOVER_UNREACHABLE)
+        refuse_request(
+            x, rq, "CLUSTERDOWN",
+            refuse_undone(
+                x, "the node that has the data cannot be reached, so nothing was done; try again later"));
     return worst == HANDOVER_HERE;
 }
