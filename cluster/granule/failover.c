@@ -237,7 +237,7 @@ void failover_review(struct cluster *c, unsigned g, enum serving_lease_advice ad
     failover->withdrawn = lease->data_epoch;
     failover->withdraws_us = cluster_now(c) + WITHDRAWAL_LEASES * c->options.lease_us;
     granule_release(c, g);
-    c->granules[g].released = (struct data_epoch){0}; /* or this could overtake the withdrawal */
+    c->granules[g].released = (struct data_epoch){0}; /* a release could overtake the withdrawal */
     if (claim->is_transfer || c->granules[g].pull != PULL_FROM_DONOR) /* a donor gets its whole time */
         lease->since_us = claim->has_replica ? claim->since_us : 1;   /* an offer follows the others' turn */
     leases_soon(c);

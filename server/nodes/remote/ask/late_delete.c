@@ -79,8 +79,8 @@ static bool look_for_client(struct exec *x, const struct entry *e, const struct 
     return late_delete_waits(x->worker, x->guard);
 }
 
-/* If a new delete is handed back, it returns with a guard. But one that this node has split into parts, for
- * example as the relay of a detour, waits here instead, and so gets its guard here. */
+/* If a new delete is handed back, it returns with a guard. A delete that this node has split into parts, for
+ * example as a relay, is not handed back, so it gets its guard here. */
 static bool look_for_node(struct exec *x, const struct entry *e)
 {
     if (delete_guard_of(x) == NULL && gather_of(x) != NULL && is_late(x, e, true)) {
