@@ -140,6 +140,13 @@ bool binary_is_well_formed(const struct request *rq)
     return verb != NULL && h.key_len <= BINARY_KEY_MAX && parts_suit(verb, &h);
 }
 
+bool binary_is_quiet(const struct request *rq)
+{
+    const struct verb *verb = verb_of(binary_header_decode(rq->argv[0].data).opcode);
+
+    return verb != NULL && verb->marks & QUIET;
+}
+
 bool binary_needs_no_login(const struct request *rq)
 {
     const struct verb *verb = verb_of(binary_header_decode(rq->argv[0].data).opcode);

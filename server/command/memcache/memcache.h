@@ -50,6 +50,7 @@ void memcache_meta_answer_written(struct exec *x, const struct request *rq, bool
 void binary_refuse_stranger(struct exec *x, const uint8_t *head);
 /* Returns false if the packet is unknown, or would close its connection. */
 bool binary_is_well_formed(const struct request *rq);
+bool binary_is_quiet(const struct request *rq);
 /* Returns true for the packets of SASL, and those that a client may send before them. */
 bool binary_needs_no_login(const struct request *rq);
 

@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <time.h>
 
 #include "cluster/slot.h"
@@ -176,11 +177,6 @@ static bool has_poor_path(const struct exec *x, uint16_t source)
            link_path_is_poor(link_path_look(l, x->steady), x->steady);
 }
 
-static bool is_unavailable(const struct exec *x, uint16_t source)
-{
-    return source == SOURCE_AWAITED || is_unreachable(x->worker, source) || has_poor_path(x, source);
-}
-
 /* Returns true if the request does not wait any longer for a donor that has failed or cannot be reached.
  * The standby of a failed donor offers its items within 1.5 leases. The longer wait for the donor itself must
  * not hold up the cache. */
@@ -244,7 +240,8 @@ enum handover_key handover_look_for(struct exec *x, struct slice name, bool read
     if (move_lacks_room(x->worker, key.hash))
         return HANDOVER_NO_ROOM;
     is_late = is_late || is_donor_overdue(x, &key, source, reads);
-    if (is_late && is_unavailable(x, source))
+    if (is_late &&
+        (source == SOURCE_AWAITED || is_unreachable(x->worker, source) || has_poor_path(x, source)))
         wait_budget_charge(x, wait_budget_began(x));
     if (!exec_may_park(x) || is_late)
         return stop_waiting(x, &key, id, reads, is_late);
@@ -259,15 +256,32 @@ enum handover_key handover_look_for(struct exec *x, struct slice name, bool read
     return stop_waiting(x, &key, id, reads, false);
 }
 
-enum handover_key handover_cut_short(struct exec *x, struct slice name)
+/* A donor that is only busy, or behind a lossy path, still answers some pings. */
+static bool is_silent(struct exec *x, uint16_t source, span hold)
+{
+    struct link *l;
+
+    if (source == SOURCE_AWAITED)
+        return true;
+    if (source == NOBODY || source == x->worker->routes.routes->self ||
+        (l = links_find(x->worker->links, source)) == NULL)
+        return false;
+    return link_is_up(l) ? link_path_mute_ms(l, x->steady) >= MAX(hold.ms, LINK_SILENCE_MIN_MS) * 3 / 4
+                         : link_is_bad(l);
+}
+
+enum handover_key handover_limit_write(struct exec *x, struct slice name)
 {
     struct worker *w = x->worker;
     uint16_t source = source_of(x->server->handover, w->routes.routes, x->db, name);
+    span hold = {option_live(x->options, cluster_hold_ms)};
+    instant began = wait_budget_began(x);
     struct key key = store_key_in(x->store, x->db, name);
 
-    if (source == NOBODY || !is_unavailable(x, source))
+    if ((since(x->steady, began).ms < CONTROL_PING_MS && !wait_budget_is_charged(x)) ||
+        !is_silent(x, source, hold) || wait_budget_allows(x, began, hold))
         return HANDOVER_COMES;
-    wait_budget_charge(x, wait_budget_began(x));
+    wait_budget_charge(x, began);
     if (links_unreachable_ms(w->links, source) < (int64_t)option_live(x->options, cluster_forward_timeout))
         return HANDOVER_UNREACHABLE;
     return stop_waiting(x, &key, pull_id(w, &key), false, true);

@@ -54,16 +54,16 @@ bool handover_ready(struct exec *x, const struct command *command, const struct 
 enum handover_key {
     HANDOVER_HERE,  /* or it has no item, or another node serves it */
     HANDOVER_COMES, /* after its last key, the request must call handover_park() and return without a reply */
-    HANDOVER_UNREACHABLE, /* see handover_cut_short() */
+    HANDOVER_UNREACHABLE, /* see handover_limit_write() */
     HANDOVER_LATE,        /* the request has timed out waiting for an unevictable item */
     HANDOVER_NO_ROOM      /* the item stays at the previous node */
 };
 /* Like handover_ready(), but for one key. Set `reads` for a plain read, such as GET. If it has waited in
  * vain, it misses the key, which may still arrive. A kept key is HANDOVER_LATE instead. */
 enum handover_key handover_look_for(struct exec *x, struct slice name, bool reads);
-/* For a write of a cache key that has waited for cluster-hold-ms, and whose client cannot wait longer. If the
- * donor is unavailable, the write fails. The old value is given up only after a long outage. */
-enum handover_key handover_cut_short(struct exec *x, struct slice name);
+/* Call it for a write that must wait for its key, but not for long if the donor is silent. Returns
+ * HANDOVER_UNREACHABLE after cluster-hold-ms. After a long outage, it gives up the old value instead. */
+enum handover_key handover_limit_write(struct exec *x, struct slice name);
 void handover_park(struct exec *x, span most);
 /* Returns false if the key may have to come from a node that is suspected, or that cannot be reached. */
 bool handover_source_works(struct worker *worker, struct slice name);

@@ -4,9 +4,11 @@
 #include "server/core/state.h"
 #include "server/core/transaction.h"
 #include "server/command/admission/kept_writes.h"
+#include "server/command/memcache/memcache.h"
 #include "server/command/refuse.h"
 #include "server/nodes/handover/handover.h"
 #include "server/nodes/handover/move.h"
+#include "server/nodes/remote/ask/forward.h"
 #include "server/nodes/remote/ask/hints.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/wait_left.h"
@@ -130,14 +132,13 @@ static bool only_times_out(const struct exec *x, const struct command *c, const 
            ((wait_is_wanted(c, rq) && c->writes != WRITES_TIME) || !request_names_kept_key(x, c, rq));
 }
 
-/* Many memcached clients give up a server after half a second (remote/ask/outage.h). With noreply, they would
- * not learn of a failure. */
-static bool is_overdue_cache_write(struct exec *x, const struct command *c, const struct request *rq)
+/* Many memcached clients give up a server after half a second (remote/ask/outage.h). But they may not notice
+ * that a quiet write has failed, and an error for `gat` would hide the other keys, so these keep waiting. */
+static bool is_impatient_write(struct exec *x, const struct command *c, const struct request *rq)
 {
     return x->session->dialect == DIALECT_MEMCACHE && (command_flags(c, rq) & CMD_WRITE) &&
-           (x->session->binary || !memcache_noreply(rq)) && keys_count(command_keys(c, rq)) == 1 &&
-           !wait_budget_allows(x, wait_budget_began(x), (span){option_live(x->options, cluster_hold_ms)}) &&
-           !request_names_kept_key(x, c, rq);
+           !(x->session->binary ? binary_is_quiet(rq) : memcache_noreply(rq)) && c->asks == ASK_BY_KEYS &&
+           keys_count(command_keys(c, rq)) == 1 && !request_names_kept_key(x, c, rq);
 }
 
 static enum handover_key look_for_request(struct exec *x, const struct command *c, const struct request *rq)
@@ -145,8 +146,8 @@ static enum handover_key look_for_request(struct exec *x, const struct command *
     enum handover_key worst = look_for_keys(x, c, rq, false);
     uint8_t room[COMMAND_KEY_ROOM];
 
-    if (worst == HANDOVER_COMES && is_overdue_cache_write(x, c, rq))
-        worst = handover_cut_short(x, command_key(c, rq, keys_word(command_keys(c, rq), 0), room));
+    if (worst == HANDOVER_COMES && is_impatient_write(x, c, rq))
+        worst = handover_limit_write(x, command_key(c, rq, keys_word(command_keys(c, rq), 0), room));
     if (worst == HANDOVER_COMES)
         handover_park(x, max_wait(x, c, rq));
     return worst;
@@ -155,22 +156,19 @@ static enum handover_key look_for_request(struct exec *x, const struct command *
 bool handover_ready(struct exec *x, const struct command *command, const struct request *rq)
 {
     enum handover_key worst;
+    bool will_repeat;
 
     if (!x->worker->routes.routes->pulls || only_times_out(x, command, rq))
         return true;
     worst =
         command->asks == ASK_BY_QUEUE ? look_for_queued(x, command, rq) : look_for_request(x, command, rq);
-    if (worst > HANDOVER_COMES)
-        (void)hints_note(x, command, rq);
+    will_repeat = worst > HANDOVER_COMES && hints_note(x, command, rq);
     if (worst == HANDOVER_NO_ROOM)
         move_refuse(x, rq);
     else if (worst == HANDOVER_LATE)
         refuse_request(x, rq, "CLUSTERDOWN",
                        "a kept key is still at its previous node, which does not answer; nothing was done");
     else if (worst == HANDOVER_UNREACHABLE)
-        refuse_request(
-            x, rq, "CLUSTERDOWN",
-            refuse_undone(
-                x, "the node that has the data cannot be reached, so nothing was done; try again later"));
+        forward_tell_unreached(x, rq, will_repeat);
     return worst == HANDOVER_HERE;
 }

@@ -162,6 +162,11 @@ static void tell_failure(struct exec *x, const struct request *rq, enum failure 
     refuse_request(x, rq, "CLUSTERDOWN", why <= POSTPONED ? refuse_undone(x, texts[why]) : texts[why]);
 }
 
+void forward_tell_unreached(struct exec *x, const struct request *rq, bool will_repeat)
+{
+    tell_failure(x, rq, will_repeat ? POSTPONED : NOT_REACHED);
+}
+
 /* The request came from another node and cannot be forwarded. That node decides what to do. */
 static enum forward_verdict hand_back(struct exec *x, enum peer_status status)
 {

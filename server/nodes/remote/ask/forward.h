@@ -55,6 +55,8 @@ enum forward_verdict forward_void(struct exec *x, struct entry *e);
 
 /* Answers a request that cannot be executed now and must not wait any longer. */
 void forward_refuse(struct exec *x, const struct command *command, const struct request *rq);
+/* Replies that the node with the data cannot be reached. `will_repeat` is the result of hints_note(). */
+void forward_tell_unreached(struct exec *x, const struct request *rq, bool will_repeat);
 
 /* Returns true if the request `e` is a value of a memcached client that was refused because it is too long.
  * The old value must then be deleted. */
