@@ -34,7 +34,7 @@ static bool from_args(struct options *o, const uint8_t *in, size_t len, struct o
     copy[len] = '\0';
     for (size_t at = 0; at < len && n < ARGS_MAX; at += strlen(copy + at) + 1)
         args[n++] = copy + at;
-    good = options_parse_args(o, n, args, err) == OPTIONS_RUN;
+    good = options_parse_args(o, n, args, err) != OPTIONS_WRONG;
     free(copy);
     return good;
 }
