@@ -58,8 +58,10 @@ static inline const uint8_t *piece_get(const uint8_t *at, struct slice *bytes)
     *bytes = (struct slice){at, len};
     return at + len;
 }
-/* Reads untrusted bytes up to `end`. Returns NULL if they are invalid. */
-static inline const uint8_t *piece_check(const uint8_t *at, const uint8_t *end, struct slice *bytes)
+/* Reads untrusted bytes up to `end`. Returns NULL if they are invalid. `long_from` is the least length that
+ * is written in the long form. */
+static inline const uint8_t *piece_check_from(const uint8_t *at, const uint8_t *end, uint32_t long_from,
+                                              struct slice *bytes)
 {
     uint32_t len;
 
@@ -69,12 +71,16 @@ static inline const uint8_t *piece_check(const uint8_t *at, const uint8_t *end, 
         if (end - at < 5)
             return NULL;
         memcpy(&len, at + 1, sizeof len);
-        if (len < PIECE_LONG || len > (size_t)(end - at) - 5)
+        if (len < long_from || len > (size_t)(end - at) - 5)
             return NULL;
     } else if (*at >= end - at) {
         return NULL;
     }
     return piece_get(at, bytes);
+}
+static inline const uint8_t *piece_check(const uint8_t *at, const uint8_t *end, struct slice *bytes)
+{
+    return piece_check_from(at, end, PIECE_LONG, bytes);
 }
 
 static inline size_t entry_size(struct slice member, struct slice value, bool has_value)

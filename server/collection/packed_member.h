@@ -103,7 +103,7 @@ static inline const uint8_t *value_check(const uint8_t *at, const uint8_t *end, 
     size_t width = at == NULL || at == end ? 0 : *at == VALUE_HALF ? 4 : *at == VALUE_WIDE ? 8 : 0;
 
     if (width == 0)
-        return piece_check(at, end, value);
+        return piece_check_from(at, end, VALUE_HALF, value);
     return (size_t)(end - at) > width ? value_get(at, value) : NULL;
 }
 

@@ -380,6 +380,21 @@ static void damaged_images_are_refused(void **state)
     free(s.image);
 }
 
+/* The length of a field has a longer form from 255 bytes on, and that of a hash's value from 253 bytes on. */
+static void a_small_hash_is_valid_with_fields_and_values_of_any_length(void **state)
+{
+    uint8_t run[PACKED_MAX], text[300];
+
+    (void)state;
+    memset(text, 'x', sizeof text);
+    for (size_t n = 0; n <= sizeof text; n++) {
+        size_t len = packed_make(run, COLLECTION_HASH);
+
+        assert_int_equal(packed_set(run, &len, (struct slice){text, n}, (struct slice){text, n}), PACKED_NEW);
+        assert_true(packed_is_valid(run, len));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -389,6 +404,7 @@ int main(void)
         cmocka_unit_test(a_scan_begins_again_if_the_seed_has_changed),
         cmocka_unit_test(a_scan_of_more_buckets_than_its_cursor_can_name_returns_all_members),
         cmocka_unit_test(random_picks_are_evenly_distributed),
+        cmocka_unit_test(a_small_hash_is_valid_with_fields_and_values_of_any_length),
         cmocka_unit_test(damaged_images_are_refused)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
