@@ -3,7 +3,7 @@
  * The marks work like tombstones, but each covers a whole database of a granule. A recipient pulls no more
  * items of a flushed database, because its donor may not have executed the flush. Its standby must not pull
  * them either after a failover, so the manifest lists these databases. The items of the other databases stay
- * protected. */
+ * protected. A donor that takes a granule back uses the same marks for the flushes that it has missed. */
 #ifndef CORRAL_FLUSHES_H
 #define CORRAL_FLUSHES_H
 

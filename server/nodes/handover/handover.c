@@ -23,7 +23,7 @@
 #include "server/nodes/handover/hidden.h"
 #include "cluster/cluster.h"
 
-/* The time between two checks of a key that has not arrived. A cache read pings the donor at each check. */
+/* The time between two checks of a key that has not arrived. Most cache requests ping the donor then. */
 enum { LOOK_MS = CONTROL_PING_MS };
 
 bool handover_init(struct server *server)

@@ -96,7 +96,7 @@ void handover_after(struct server *server, const struct routes *before, const st
  * serve; set it if no other node still pulls items from here. Call it only while all workers use the
  * latest routes. */
 enum sweep_result handover_sweep(struct server *server, struct store_local *local, bool all);
-/* Has the sweep drop the granule's leftovers in this database. The granule stays closed until then. */
+/* Marks the granule's leftovers in this database for the sweep. The granule stays closed until then. */
 void handover_flush_leftovers(struct server *server, unsigned db, unsigned granule);
 /* Removes the granules that still have old items, because their next holder would pull those items.
  * Returns false if none is left. */
