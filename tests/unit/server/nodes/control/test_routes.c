@@ -14,7 +14,7 @@
 #include "server/nodes/control/routes.h"
 #include "server/worker.h"
 
-enum { WORKERS = 3, PUBLICATIONS = 2000, LOOKERS = 1 };
+enum { WORKERS = 3, PUBLICATIONS = 2000, BATCHES = 2000, LOOKERS = 1 };
 
 static struct server server;
 static struct worker workers[WORKERS];
@@ -205,7 +205,8 @@ static void no_worker_uses_older_routes(void **state)
         assert_int_equal(pthread_create(&threads[i], NULL, work, &workers[i]), 0);
     for (unsigned i = 0; i < LOOKERS; i++)
         assert_int_equal(pthread_create(&threads[WORKERS + i], NULL, look, NULL), 0);
-    for (uint64_t version = 1; version <= PUBLICATIONS; version++) {
+    /* On a busy machine, the workers may start late. */
+    for (uint64_t version = 1; version <= PUBLICATIONS || atomic_load(&batches) < BATCHES; version++) {
         if (!routes_publish(&server, make(view, (uint16_t)version))) {
             while (!routes_are_followed(&server)) /* this happens on a very busy machine */
                 usleep(100);
@@ -216,7 +217,6 @@ static void no_worker_uses_older_routes(void **state)
     for (unsigned i = 0; i < WORKERS + LOOKERS; i++)
         pthread_join(threads[i], NULL);
     assert_int_equal(atomic_load(&errors), 0);
-    assert_true(atomic_load(&batches) > 0);
     view_unpin(&view);
 }
 
