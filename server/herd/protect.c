@@ -5,6 +5,7 @@
 #include "server/herd/misses.h"
 #include "server/herd/open_misses.h"
 #include "server/herd/places.h"
+#include "server/herd/refresh.h"
 #include "server/push/park.h"
 
 /* If clients rarely store such keys, their misses are followed for a quarter of a second every four seconds.
@@ -495,6 +496,19 @@ bool protect_is_loaded(struct exec *x, const struct key *key)
     return fetching_is_loaded(x->server->herd->fetching, &by);
 }
 
+/* Readers take no lock, so one may have seen the old value while a writer has ended the load. The writer
+ * holds the shard's lock until the new value is there. */
+static bool is_still_due(struct exec *x, const struct key *key)
+{
+    struct store_edit edit;
+    bool is_due;
+
+    store_edit_begin(x->store, x->local, key, x->now, &edit);
+    is_due = edit.found && refresh_is_due(edit.expires, &edit.herd, x->now);
+    store_edit_end(&edit);
+    return is_due;
+}
+
 bool protect_send_ahead(struct exec *x, const struct key *key, const struct known *k,
                         const struct fetching_by *by)
 {
@@ -504,7 +518,7 @@ bool protect_send_ahead(struct exec *x, const struct key *key, const struct know
 
     if (answer == FETCH_WAIT || answer == FETCH_WAIT_FOR_ITSELF)
         return false;
-    if (!takes_place(x, key, k->rule)) {
+    if (!is_still_due(x, key) || !takes_place(x, key, k->rule)) {
         fetching_left(f, by->key, by->client);
         return false;
     }
