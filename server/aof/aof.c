@@ -204,11 +204,13 @@ static void resume(struct aof *a, const struct frame_reader *read, int sync_erro
     a->report.base_size = a->kept_bytes_peak = read->published;
 }
 
-static uint64_t kept_bytes(const struct aof *a)
+void aof_count_kept_bytes(struct aof *a)
 {
     uint64_t hidden;
 
-    return store_kept_bytes(a->server->store, &hidden);
+    a->kept_bytes = store_kept_bytes(a->server->store, &hidden);
+    if (a->kept_bytes > a->kept_bytes_peak)
+        a->kept_bytes_peak = a->kept_bytes;
 }
 
 bool aof_start(struct aof *a, enum aof_start start, const struct frame_reader *read, int sync_error)
@@ -219,7 +221,7 @@ bool aof_start(struct aof *a, enum aof_start start, const struct frame_reader *r
     LOCKED(&a->lock);
     a->is_on = true;
     a->compresses = read->has_compressed;
-    a->kept_bytes = kept_bytes(a);
+    aof_count_kept_bytes(a);
     a->holds_all_writes = start == AOF_RENEW_FIRST;
     if (start == AOF_APPEND)
         resume(a, read, sync_error);
@@ -270,9 +272,7 @@ void aof_tick(struct aof *a)
         return;
     ahead_ms = aof_writer_ahead_ms();
     LOCKED(&a->lock);
-    a->kept_bytes = kept_bytes(a);
-    if (a->kept_bytes > a->kept_bytes_peak)
-        a->kept_bytes_peak = a->kept_bytes;
+    aof_count_kept_bytes(a);
     told = a->kept_bytes_told;
     change = a->kept_bytes > told ? a->kept_bytes - told : told - a->kept_bytes;
     if (change > told / TOLD_PART + TOLD_MIN)
@@ -350,7 +350,7 @@ const char *aof_apply(struct aof *a)
 }
 
 /* A new file is also on its way if the keeper has not noticed yet that one is needed. */
-static bool is_compacting(const struct aof *a)
+bool aof_is_compacting(const struct aof *a)
 {
     return a->compaction != COMPACTION_NONE ||
            (aof_needs_compaction(a) && aof_now_ms() >= a->compaction_retry_ms);
@@ -362,7 +362,7 @@ const char *aof_compact(struct aof *a)
 
     if (!a->is_on)
         return "there is no append-only file to rewrite, because appendonly is off";
-    if (is_compacting(a))
+    if (aof_is_compacting(a))
         return "Background append only file rewriting already in progress";
     a->wants_compaction = true;
     a->compaction_retry_ms = 0;
@@ -381,7 +381,7 @@ struct aof_report aof_report(struct aof *a)
     struct aof_report r = a->report;
 
     r.is_on = a->is_on;
-    r.is_compacting = is_compacting(a);
+    r.is_compacting = aof_is_compacting(a);
     r.compaction_ms = a->compaction != COMPACTION_NONE ? aof_now_ms() - a->compaction_began_ms : -1;
     r.size = a->written.size;
     r.backlog = journal_backlog(a->server->journal);
@@ -395,7 +395,7 @@ static enum aof_room room_now(const struct aof *a)
 {
     if (failure_of(a)[0] != '\0')
         return AOF_UNUSABLE;
-    return a->holds_all_writes ||
+    return a->holds_all_writes || aof_outruns_compaction(a) ||
                    journal_backlog(a->server->journal) > journal_backlog_max(a->server->journal)
                ? AOF_BEHIND
                : AOF_HAS_ROOM;

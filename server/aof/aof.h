@@ -94,7 +94,7 @@ struct aof_report aof_report(struct aof *aof);
 
 enum aof_room {
     AOF_HAS_ROOM,
-    AOF_BEHIND,   /* too many bytes wait for the disk, so writes of kept keys must wait */
+    AOF_BEHIND,   /* the disk or a compaction must catch up, so writes of kept keys must wait */
     AOF_UNUSABLE, /* they must be refused */
 };
 /* Ask only in the mode SERVER_DISK. *all is true if the result is for writes of any key. `reason` is set for

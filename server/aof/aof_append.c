@@ -66,11 +66,15 @@ static uint64_t free_bytes(int fd)
                                                          : UINT64_MAX;
 }
 
-/* A new file takes about as much as the keys, and both files get the changes meanwhile. */
+/* A new file takes about as much as the keys, and both files get the changes meanwhile. The keys are counted
+ * here, because a fast client can fill a small disk between two ticks. */
 static void note_room(struct aof *a, uint64_t room)
 {
     LOCKED(&a->lock);
 
+    if (!aof_is_compacting(a))
+        a->before = (struct aof_space){room, a->written.size};
+    aof_count_kept_bytes(a);
     a->is_tight = room < a->kept_bytes + a->kept_bytes / 4 + journal_backlog_max(a->server->journal);
     if (a->is_tight)
         a->compresses = true;
@@ -295,6 +299,7 @@ static void exchange(struct aof *a, struct aof_file file)
     a->report.base_size = file.writer.size;
     a->kept_bytes_peak = a->kept_bytes;
     a->is_tight = false;
+    a->before = (struct aof_space){0};
     a->unsynced_ms = 0;
     a->has_kept_keys = file.reader != NULL;
     a->is_syncing = a->holds_all_writes = false;

@@ -66,6 +66,11 @@ struct aof {
     enum compaction compaction;
     bool wants_compaction;
     int64_t compaction_began_ms, compaction_retry_ms;
+    uint64_t copied; /* the bytes that `next` has got, before compression */
+    /* The free space and the size of the file before a compaction was due. See aof_outruns_compaction(). */
+    struct aof_space {
+        uint64_t room, size;
+    } before;
     struct aof_report report; /* only its counters and times are kept here */
 
     post_address *waiters;
@@ -79,6 +84,10 @@ void aof_wake(struct aof_thread *thread);
 void aof_sleep(struct aof *aof, struct aof_thread *thread, int64_t until_ms);
 /* Sets or clears SERVER_DISK. */
 void aof_update_mode(struct aof *aof);
+/* Brings `kept_bytes` and its peak up to date. */
+void aof_count_kept_bytes(struct aof *aof);
+/* Returns true if a compaction runs, or is about to begin. */
+bool aof_is_compacting(const struct aof *aof);
 void aof_break(struct aof *aof, const char *step, const char *reason);
 /* Notes the result of a sync that began at `began_ns` and has covered `mark`. `error` is errno, or 0. */
 void aof_end_sync(struct aof *aof, struct aof_mark mark, int64_t began_ns, int error);
@@ -108,6 +117,8 @@ bool aof_file_fill(struct aof *aof, struct aof_file *file, struct journal_frame 
 void aof_file_close(struct aof_file *file);
 /* Returns true if a new file should be written. The caller holds the lock. */
 bool aof_needs_compaction(const struct aof *aof);
+/* Returns true if writes must wait, or else the new file would not fit. The caller holds the lock. */
+bool aof_outruns_compaction(const struct aof *aof);
 /* Ends the compaction, and closes `next` if it is still open. `failure` is NULL if there was none. */
 void aof_end_compaction(struct aof *aof, const char *failure);
 

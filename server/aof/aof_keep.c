@@ -11,6 +11,7 @@ enum {
     RETRY_FIRST_MS = 250,
     RETRY_DOUBLINGS = 5,
     TIGHT_GROWTH_PART = 8,
+    MARGIN_PART = 4, /* of the largest backlog: for the steps of the reserve, and for writes under way */
 };
 
 /* ---- lazy syncs ---- */
@@ -71,6 +72,25 @@ bool aof_needs_compaction(const struct aof *a)
                            needs_room(a, growth, has_shrunk));
 }
 
+/* Both files get the changes during a compaction, so these may take half of the room that the keys leave.
+ * Half of this budget is free at once, and the rest as the new file grows. So writers are slowed down early,
+ * and need not stop for long at the end. */
+bool aof_outruns_compaction(const struct aof *a)
+{
+    const struct journal *j = a->server->journal;
+    uint64_t needed = a->kept_bytes + journal_backlog_max(j) / MARGIN_PART, budget, changes;
+    double progress;
+
+    /* On such a small disk, a new file fits only if it compresses, and nobody knows its size. */
+    if (a->before.room <= needed || a->before.room / 2 + a->before.size / 2 < a->kept_bytes ||
+        !aof_is_compacting(a))
+        return false;
+    budget = (a->before.room - needed) / 2;
+    changes = a->written.size - a->before.size + journal_backlog(j);
+    progress = (double)a->copied / (double)(needed + budget);
+    return changes > budget || (double)changes > (double)budget * (1 + progress) / 2;
+}
+
 bool aof_file_fill(struct aof *a, struct aof_file *f, struct journal_frame *frame)
 {
     struct frame_writer *w = &f->writer;
@@ -111,6 +131,7 @@ void aof_end_compaction(struct aof *a, const char *failure)
                   (unsigned long long)a->report.base_size, (long long)a->report.last_compaction_ms);
     }
     a->compaction = COMPACTION_NONE;
+    a->copied = 0;
     aof_wake(&a->keeper);
     aof_wake(&a->appender);
 }
@@ -143,6 +164,10 @@ static bool compact_some(struct aof *a, bool *has_walked)
     bool has_caught_up = frame == NULL || frame->bytes < JOURNAL_FRAME_BYTES;
 
     *has_walked = *has_walked || (frame != NULL && frame->ends_walk);
+    if (frame != NULL) {
+        LOCKED(&a->lock);
+        a->copied += frame->bytes;
+    }
     if (frame != NULL && !aof_file_fill(a, &a->next, frame))
         failure = strerror(errno);
     if (failure != NULL)

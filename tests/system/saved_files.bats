@@ -131,6 +131,18 @@ check_config() # [options]
 }
 
 # bats test_tags=extended
+@test "a client that writes faster than a compaction waits, and does not fill the disk" {
+    small_disk 40m # for 11 MB of keys
+    start --appendonly yes --maxmemory 32mb --keep-memory 16mb --pack no
+    mapfile -t versions < <(yes 1 | head -n 30)
+    sessions store kept:random 10000 "${versions[@]}" 2
+    not grep -E 'event=journal_(disk_full|not_compacted)' "$LOG"
+    crash
+    start --appendonly yes --maxmemory 32mb --keep-memory 16mb
+    is 10000 sessions count kept:random 10000 2
+}
+
+# bats test_tags=extended
 @test "a journal that has filled its disk uses its reserved space for a new file" {
     start --appendonly yes --appendfsync no
     sessions store kept:random 1000 1 2 3

@@ -11,6 +11,7 @@ from pathlib import Path
 
 sys.path.insert(1, str(Path(__file__).resolve().parents[2]))
 from lib.client import Client  # noqa: E402
+from lib.resp import encode  # noqa: E402
 
 action, port, prefix, count, *versions = sys.argv[1:]
 client = Client(port)
@@ -24,13 +25,19 @@ def value(number, version):
     return b'{"csrf": "%032x", "cart": [%s]}' % (rng.getrandbits(128), b"".join(ROW % rng.getrandbits(16) for _ in range(8)))
 
 
-right = 0
-for version in versions or ["1"]:
-    for first in range(0, int(count), 100):
-        pairs = [(b"%s%d" % (prefix.encode(), n), value(n, version)) for n in range(first, min(first + 100, int(count)))]
-        if action == "store":
-            client.pipeline((b"SET", *pair, b"EX", b"1000000000") for pair in pairs)
-        else:
-            right += sum(got == pair[1] for got, pair in zip(client.pipeline((b"GET", key) for key, _ in pairs), pairs))
-if action == "count":
-    print(right)
+def batches(version):
+    pairs = [(b"%s%d" % (prefix.encode(), n), value(n, version)) for n in range(int(count))]
+    return [pairs[first:first + 100] for first in range(0, len(pairs), 100)]
+
+
+versions = versions or ["1"]
+if action == "store":
+    # The requests are encoded first, so that the client can be faster than a compaction.
+    stores = {version: [[encode(b"SET", *pair, b"EX", b"1000000000") for pair in pairs] for pairs in batches(version)]
+              for version in set(versions)}
+    for version in versions:
+        for requests in stores[version]:
+            client.pipeline_encoded(requests)
+else:
+    print(sum(got == pair[1] for pairs in batches(versions[0])
+              for got, pair in zip(client.pipeline((b"GET", key) for key, _ in pairs), pairs)))
