@@ -80,13 +80,34 @@ static void note_room(struct aof *a, uint64_t room)
         a->compresses = true;
 }
 
+/* Returns true if the keeper has yet to free the blocks of the previous file. */
+static bool has_retired_file(struct aof *a)
+{
+    LOCKED(&a->lock);
+    return a->retired.fd >= 0;
+}
+
+static void await_retired_file(struct aof *a)
+{
+    LOCKED(&a->lock);
+
+    while (a->retired.fd >= 0 && !a->stops)
+        pthread_cond_wait(&a->appender.wakes, &a->lock);
+}
+
 /* A failed fallocate() keeps the blocks that it has got, and a new file would need them. So look first. */
 static int allocate(struct aof *a, uint64_t from, uint64_t to)
 {
     int fd = a->file.writer.fd;
-    uint64_t room = free_bytes(fd);
+    bool expects_more;
+    uint64_t room;
 
-    note_room(a, room > to - from ? room - (to - from) : 0);
+    if (has_retired_file(a) && free_bytes(fd) < to - from)
+        await_retired_file(a);
+    expects_more = has_retired_file(a);
+    room = free_bytes(fd);
+    if (!expects_more)
+        note_room(a, room > to - from ? room - (to - from) : 0);
     if (room < to - from)
         return ENOSPC;
     if (fallocate(fd, FALLOC_FL_KEEP_SIZE, (off_t)from, (off_t)(to - from)) == 0 || errno == EOPNOTSUPP)

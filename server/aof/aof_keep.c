@@ -186,25 +186,34 @@ static int64_t earlier(int64_t a_ms, int64_t b_ms)
     return a_ms == 0 || (b_ms != 0 && b_ms < a_ms) ? b_ms : a_ms;
 }
 
-/* Does one step with the new file or the retired one. Returns false if there is none to do. The caller holds
- * the lock, which is released meanwhile. */
-static bool step_files(struct aof *a, bool *has_walked)
+/* The caller holds the lock, which is released meanwhile. */
+static void close_retired(struct aof *a)
 {
     struct frame_writer retired = a->retired;
+
+    pthread_mutex_unlock(&a->lock);
+    frame_writer_close(&retired);
+    pthread_mutex_lock(&a->lock);
+    a->retired = (struct frame_writer){.fd = -1};
+    aof_wake(&a->appender);
+}
+
+/* Does one step with the new file. Returns false if there is none to do. The caller holds the lock, which is
+ * released meanwhile. */
+static bool step_compaction(struct aof *a, bool *has_walked)
+{
     bool runs = a->compaction == COMPACTION_RUNS, is_on = a->is_on, did = true;
     bool begins =
         a->compaction == COMPACTION_NONE && aof_needs_compaction(a) && aof_now_ms() >= a->compaction_retry_ms;
 
-    if (retired.fd < 0 && !runs && !begins)
+    if (!runs && !begins)
         return false;
-    a->retired = (struct frame_writer){.fd = -1};
     if (begins) {
         a->compaction = COMPACTION_RUNS;
         a->compaction_began_ms = aof_now_ms();
         a->wants_compaction = *has_walked = false;
     }
     pthread_mutex_unlock(&a->lock);
-    frame_writer_close(&retired);
     if (begins)
         begin_compaction(a);
     else if (runs && !is_on)
@@ -230,7 +239,11 @@ void *aof_run_keeper(void *arg)
 
         if (syncs)
             sync_lazily(a);
-        if (step_files(a, &has_walked) || syncs)
+        if (a->retired.fd >= 0) {
+            close_retired(a);
+            continue;
+        }
+        if (step_compaction(a, &has_walked) || syncs)
             continue;
         if (a->compaction == COMPACTION_NONE && aof_needs_compaction(a))
             sync_ms = earlier(sync_ms, a->compaction_retry_ms);
