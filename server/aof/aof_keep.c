@@ -81,7 +81,7 @@ bool aof_outruns_compaction(const struct aof *a)
     uint64_t needed = a->kept_bytes + journal_backlog_max(j) / MARGIN_PART, budget, changes;
     double progress;
 
-    /* On such a small disk, a new file fits only if it compresses, and nobody knows its size. */
+    /* On such a small disk, a new file fits only if it compresses, and its size is unknown. */
     if (a->before.room <= needed || a->before.room / 2 + a->before.size / 2 < a->kept_bytes ||
         !aof_is_compacting(a))
         return false;

@@ -35,8 +35,8 @@ static inline struct slice known_name(const struct exec *x, const struct key *ke
 /* Gives the fetch at least this time before another client is sent. */
 void known_wait_longer(struct fetching_by *by, int64_t ms);
 
-/* For a request that has seen a value whose refresh is due. Sends its client to load the key, unless another
- * one does so or has just done so. Returns true if it was sent. */
+/* For a request that has seen a value that is due for a refresh. Sends its client to load the key, unless
+ * another one does so or has just done so. Returns true if it was sent. */
 bool protect_send_ahead(struct exec *x, const struct key *key, const struct known *known,
                         const struct fetching_by *by);
 

@@ -68,7 +68,7 @@ static void test_a_client_that_need_not_or_cannot_load_the_value_never_misses(vo
     has_origin = false;
 }
 
-/* Returns a server with a rule, whose threads do not run. */
+/* Returns a server with a rule. Its threads do not run. */
 static struct server *idle_server(const char *dir)
 {
     struct options options;
