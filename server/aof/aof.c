@@ -395,10 +395,9 @@ static enum aof_room room_now(const struct aof *a)
 {
     if (failure_of(a)[0] != '\0')
         return AOF_UNUSABLE;
-    return a->holds_all_writes || aof_outruns_compaction(a) ||
-                   journal_backlog(a->server->journal) > journal_backlog_max(a->server->journal)
-               ? AOF_BEHIND
-               : AOF_HAS_ROOM;
+    if (a->holds_all_writes || journal_backlog(a->server->journal) > journal_backlog_max(a->server->journal))
+        return AOF_BEHIND;
+    return aof_outruns_compaction(a) ? AOF_TIGHT : AOF_HAS_ROOM;
 }
 
 void aof_update_mode(struct aof *a)

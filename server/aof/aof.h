@@ -94,7 +94,8 @@ struct aof_report aof_report(struct aof *aof);
 
 enum aof_room {
     AOF_HAS_ROOM,
-    AOF_BEHIND,   /* the disk or a compaction must catch up, so writes of kept keys must wait */
+    AOF_TIGHT,    /* a compaction is short of room, so writes of kept keys should wait a little */
+    AOF_BEHIND,   /* too many bytes wait for the disk, so they must wait */
     AOF_UNUSABLE, /* they must be refused */
 };
 /* Ask only in the mode SERVER_DISK. *all is true if the result is for writes of any key. `reason` is set for

@@ -57,13 +57,12 @@ static void fail(struct aof *a, const char *step, const char *reason)
 
 /* ---- space ---- */
 
-/* Returns UINT64_MAX if the file system does not say. */
-static uint64_t free_bytes(int fd)
+uint64_t aof_file_room(const struct aof_file *f)
 {
     struct statvfs disk;
 
-    return fstatvfs(fd, &disk) == 0 && disk.f_blocks > 0 ? (uint64_t)disk.f_bavail * disk.f_frsize
-                                                         : UINT64_MAX;
+    return fstatvfs(f->writer.fd, &disk) == 0 && disk.f_blocks > 0 ? (uint64_t)disk.f_bavail * disk.f_frsize
+                                                                   : AOF_PLENTY;
 }
 
 /* A new file takes about as much as the keys, and both files get the changes meanwhile. The keys are counted
@@ -72,8 +71,10 @@ static void note_room(struct aof *a, uint64_t room)
 {
     LOCKED(&a->lock);
 
+    if (a->compaction == COMPACTION_NONE) /* otherwise, the keeper measures it */
+        a->space = room + a->written.size;
     if (!aof_is_compacting(a))
-        a->before = (struct aof_space){room, a->written.size};
+        a->size_before = a->written.size;
     aof_count_kept_bytes(a);
     a->is_tight = room < a->kept_bytes + a->kept_bytes / 4 + journal_backlog_max(a->server->journal);
     if (a->is_tight)
@@ -102,10 +103,10 @@ static int allocate(struct aof *a, uint64_t from, uint64_t to)
     bool expects_more;
     uint64_t room;
 
-    if (has_retired_file(a) && free_bytes(fd) < to - from)
+    if (has_retired_file(a) && aof_file_room(&a->file) < to - from)
         await_retired_file(a);
     expects_more = has_retired_file(a);
-    room = free_bytes(fd);
+    room = aof_file_room(&a->file);
     if (!expects_more)
         note_room(a, room > to - from ? room - (to - from) : 0);
     if (room < to - from)
@@ -299,7 +300,7 @@ static void exchange(struct aof *a, struct aof_file file)
 {
     struct aof_file old = a->file;
     /* The new file may need the blocks of the old one for its reserve. Then these are freed at once. */
-    bool has_room = free_bytes(file.writer.fd) / 2 > journal_backlog_max(a->server->journal);
+    bool has_room = aof_file_room(&file) / 2 > journal_backlog_max(a->server->journal);
 
     a->file = file;
     a->reserved = 0;
@@ -320,7 +321,8 @@ static void exchange(struct aof *a, struct aof_file file)
     a->report.base_size = file.writer.size;
     a->kept_bytes_peak = a->kept_bytes;
     a->is_tight = false;
-    a->before = (struct aof_space){0};
+    a->space = 0;
+    a->size_before = file.writer.size;
     a->unsynced_ms = 0;
     a->has_kept_keys = file.reader != NULL;
     a->is_syncing = a->holds_all_writes = false;

@@ -66,11 +66,10 @@ struct aof {
     enum compaction compaction;
     bool wants_compaction;
     int64_t compaction_began_ms, compaction_retry_ms;
-    uint64_t copied; /* the bytes that `next` has got, before compression */
-    /* The free space and the size of the file before a compaction was due. See aof_outruns_compaction(). */
-    struct aof_space {
-        uint64_t room, size;
-    } before;
+    /* For aof_outruns_compaction(): */
+    uint64_t space;           /* the free space plus the sizes of `file` and `next`; 0: unknown */
+    uint64_t size_before;     /* of `file`, when the compaction began or became due */
+    uint64_t copied;          /* the bytes that `next` has got, before compression */
     struct aof_report report; /* only its counters and times are kept here */
 
     post_address *waiters;
@@ -114,6 +113,9 @@ bool aof_file_append(struct aof *aof, struct aof_file *file, const struct journa
 /* Writes the frame to a file that has no name yet, and frees it. Returns false on failure, with the reason in
  * errno. */
 bool aof_file_fill(struct aof *aof, struct aof_file *file, struct journal_frame *frame);
+/* Returns the free space of the file's disk, or AOF_PLENTY if the file system does not say. */
+#define AOF_PLENTY (UINT64_MAX / 2)
+uint64_t aof_file_room(const struct aof_file *file);
 void aof_file_close(struct aof_file *file);
 /* Returns true if a new file should be written. The caller holds the lock. */
 bool aof_needs_compaction(const struct aof *aof);

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "server/aof/aof_inside.h"
+#include "server/base/check.h"
 
 enum {
     SYNC_MS = 1000,
@@ -11,7 +12,8 @@ enum {
     RETRY_FIRST_MS = 250,
     RETRY_DOUBLINGS = 5,
     TIGHT_GROWTH_PART = 8,
-    MARGIN_PART = 4, /* of the largest backlog: for the steps of the reserve, and for writes under way */
+    BUDGET_MIN_PART = 32, /* of the keys */
+    MARGIN_PART = 4,      /* of the largest backlog: for the steps of the reserve, and for writes under way */
 };
 
 /* ---- lazy syncs ---- */
@@ -72,23 +74,32 @@ bool aof_needs_compaction(const struct aof *a)
                            needs_room(a, growth, has_shrunk));
 }
 
-/* Both files get the changes during a compaction, so these may take half of the room that the keys leave.
- * Half of this budget is free at once, and the rest as the new file grows. So writers are slowed down early,
- * and need not stop for long at the end. */
+/* Both files get the changes during a compaction, so these have a budget: half of the space that the old file
+ * and the keys leave. Half of it is available at once, and the rest as the new file grows. This makes many
+ * short waits instead of a long one at the end. */
 bool aof_outruns_compaction(const struct aof *a)
 {
     const struct journal *j = a->server->journal;
-    uint64_t needed = a->kept_bytes + journal_backlog_max(j) / MARGIN_PART, budget, changes;
+    uint64_t margin = journal_backlog_max(j) / MARGIN_PART, taken = a->size_before + a->kept_bytes + margin;
+    uint64_t budget = a->space > taken ? (a->space - taken) / 2 : 0, changes;
     double progress;
 
-    /* On such a small disk, a new file fits only if it compresses, and its size is unknown. */
-    if (a->before.room <= needed || a->before.room / 2 + a->before.size / 2 < a->kept_bytes ||
-        !aof_is_compacting(a))
+    /* A smaller budget would nearly stop all writers, for a file that may not fit anyway. */
+    if (budget < a->kept_bytes / BUDGET_MIN_PART + margin / 2 || !aof_is_compacting(a))
         return false;
-    budget = (a->before.room - needed) / 2;
-    changes = a->written.size - a->before.size + journal_backlog(j);
-    progress = (double)a->copied / (double)(needed + budget);
+    CHECK(a->written.size >= a->size_before);
+    changes = a->written.size - a->size_before + journal_backlog(j);
+    progress = (double)a->copied / (double)(a->kept_bytes + budget);
     return changes > budget || (double)changes > (double)budget * (1 + progress) / 2;
+}
+
+static void note_progress(struct aof *a, const struct journal_frame *frame)
+{
+    uint64_t room = aof_file_room(&a->next);
+    LOCKED(&a->lock);
+
+    a->space = room + a->written.size + a->next.writer.size;
+    a->copied += frame->bytes;
 }
 
 bool aof_file_fill(struct aof *a, struct aof_file *f, struct journal_frame *frame)
@@ -164,10 +175,8 @@ static bool compact_some(struct aof *a, bool *has_walked)
     bool has_caught_up = frame == NULL || frame->bytes < JOURNAL_FRAME_BYTES;
 
     *has_walked = *has_walked || (frame != NULL && frame->ends_walk);
-    if (frame != NULL) {
-        LOCKED(&a->lock);
-        a->copied += frame->bytes;
-    }
+    if (frame != NULL)
+        note_progress(a, frame);
     if (frame != NULL && !aof_file_fill(a, &a->next, frame))
         failure = strerror(errno);
     if (failure != NULL)
@@ -211,6 +220,7 @@ static bool step_compaction(struct aof *a, bool *has_walked)
     if (begins) {
         a->compaction = COMPACTION_RUNS;
         a->compaction_began_ms = aof_now_ms();
+        a->size_before = a->written.size;
         a->wants_compaction = *has_walked = false;
     }
     pthread_mutex_unlock(&a->lock);

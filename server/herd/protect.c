@@ -497,7 +497,7 @@ bool protect_is_loaded(struct exec *x, const struct key *key)
 }
 
 /* Readers take no lock, so one may have seen the old value while a writer has ended the load. The writer
- * holds the shard's lock until the new value is there. */
+ * holds the shard's lock until the new value is there. So call this after fetching_missed(). */
 static bool is_still_due(struct exec *x, const struct key *key)
 {
     struct store_edit edit;

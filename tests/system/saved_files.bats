@@ -131,7 +131,7 @@ check_config() # [options]
 }
 
 # bats test_tags=extended
-@test "a client that writes faster than a compaction waits, and does not fill the disk" {
+@test "a client that writes faster than a compaction does not fill the disk" {
     small_disk 40m # for 11 MB of keys
     start --appendonly yes --maxmemory 32mb --keep-memory 16mb --pack no
     mapfile -t versions < <(yes 1 | head -n 30)
@@ -140,6 +140,15 @@ check_config() # [options]
     crash
     start --appendonly yes --maxmemory 32mb --keep-memory 16mb
     is 10000 sessions count kept:random 10000 2
+}
+
+# bats test_tags=extended
+@test "a compaction delays no write if the disk has room" {
+    small_disk 500m
+    start --appendonly yes --maxmemory 32mb --keep-memory 16mb --pack no --auto-aof-rewrite-min-size 1mb
+    sessions store kept:random 10000 1 1 1 1 1 1
+    eventually eval '[ "$(info aof_rewrites)" -gt 1 ]'
+    is 0 info aof_writes_delayed
 }
 
 # bats test_tags=extended

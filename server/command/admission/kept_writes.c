@@ -84,11 +84,16 @@ bool request_writes_key(struct exec *x, const struct command *c, const struct re
     return false;
 }
 
-static bool is_overdue(const struct exec *x)
+static bool has_waited(const struct exec *x, span time)
 {
     const struct session *s = x->session;
 
-    return s->outcome != PARK_FRESH && since(x->steady, s->parked_first).ms >= AOF_MAX_WAIT_MS;
+    return s->outcome != PARK_FRESH && since(x->steady, s->parked_first).ms >= time.ms;
+}
+
+static bool is_overdue(const struct exec *x)
+{
+    return has_waited(x, (span){AOF_MAX_WAIT_MS});
 }
 
 static void refuse(struct exec *x, const struct request *rq, const char *code, const char *text)
@@ -116,6 +121,7 @@ static bool waits_for_disk(struct exec *x)
 
 bool disk_admits(struct exec *x, const struct command *c, const struct request *rq)
 {
+    enum { TIGHT_WAIT_MS = 200 }; /* well below the timeouts of clients */
     char reason[AOF_REASON_MAX], text[AOF_REASON_MAX + 40];
     enum aof_room room;
     bool all;
@@ -125,6 +131,8 @@ bool disk_admits(struct exec *x, const struct command *c, const struct request *
     room = aof_room(x->server->aof, &all, reason);
     if (room == AOF_HAS_ROOM || !request_writes_key(x, c, rq, all ? NULL : is_kept))
         return true;
+    if (room == AOF_TIGHT)
+        return has_waited(x, (span){TIGHT_WAIT_MS}) || !waits_for_disk(x);
     if (room == AOF_BEHIND && waits_for_disk(x))
         return false;
     counter_add(x->counters, aof_writes_refused, 1);
