@@ -84,16 +84,11 @@ bool request_writes_key(struct exec *x, const struct command *c, const struct re
     return false;
 }
 
-static bool has_waited(const struct exec *x, span time)
+static bool is_overdue(const struct exec *x)
 {
     const struct session *s = x->session;
 
-    return s->outcome != PARK_FRESH && since(x->steady, s->parked_first).ms >= time.ms;
-}
-
-static bool is_overdue(const struct exec *x)
-{
-    return has_waited(x, (span){AOF_MAX_WAIT_MS});
+    return s->outcome != PARK_FRESH && since(x->steady, s->parked_first).ms >= AOF_MAX_WAIT_MS;
 }
 
 static void refuse(struct exec *x, const struct request *rq, const char *code, const char *text)
@@ -107,21 +102,32 @@ static void refuse(struct exec *x, const struct request *rq, const char *code, c
 
 /* ---- the file ---- */
 
-static bool waits_for_disk(struct exec *x)
+/* If nothing wakes the request, it is tried again after `look`. */
+static bool waits_for_disk(struct exec *x, span look)
 {
-    enum { LOOK_MS = 100 }; /* for a request that nothing wakes */
-
     if (is_overdue(x))
         return false;
     if (exec_outcome(x) == PARK_FRESH)
         counter_add(x->counters, aof_writes_delayed, 1);
     aof_wake_later(x->server->aof, x->session);
-    return exec_park_early(x, (span){0}, after(x->steady, (span){LOOK_MS}), "the-disk");
+    return exec_park_early(x, (span){0}, after(x->steady, look), "the-disk");
+}
+
+/* This wait only slows the writer down, so it must cause no timeout and lose no write. The requests behind
+ * one that has waited do not wait again, and neither do those of a client that has closed its connection. */
+static bool waits_for_compaction(struct exec *x)
+{
+    enum { WAIT_MS = 200 };
+    const struct session *s = x->session;
+    bool is_fresh = s->outcome == PARK_FRESH;
+    span left = {WAIT_MS - (is_fresh ? 0 : since(x->steady, s->parked_first).ms)};
+
+    return left.ms > 0 && !(is_fresh && x->woken) && !s->hung_up && waits_for_disk(x, left);
 }
 
 bool disk_admits(struct exec *x, const struct command *c, const struct request *rq)
 {
-    enum { TIGHT_WAIT_MS = 200 }; /* well below the timeouts of clients */
+    enum { LOOK_MS = 100 };
     char reason[AOF_REASON_MAX], text[AOF_REASON_MAX + 40];
     enum aof_room room;
     bool all;
@@ -132,8 +138,8 @@ bool disk_admits(struct exec *x, const struct command *c, const struct request *
     if (room == AOF_HAS_ROOM || !request_writes_key(x, c, rq, all ? NULL : is_kept))
         return true;
     if (room == AOF_TIGHT)
-        return has_waited(x, (span){TIGHT_WAIT_MS}) || !waits_for_disk(x);
-    if (room == AOF_BEHIND && waits_for_disk(x))
+        return !waits_for_compaction(x);
+    if (room == AOF_BEHIND && waits_for_disk(x, (span){LOOK_MS}))
         return false;
     counter_add(x->counters, aof_writes_refused, 1);
     snprintf(text, sizeof text, "Errors writing to the AOF file: %s",
