@@ -128,6 +128,11 @@ void driver_set_disk(int64_t host, int64_t is_full, int64_t fsync_time)
     world->hosts[host].fsync_time = fsync_time;
 }
 
+void driver_set_free_space(int64_t host, int64_t bytes)
+{
+    world->hosts[host].free_space = (uint32_t)bytes;
+}
+
 void driver_let_syncs_fail(int64_t host, int64_t fail)
 {
     world->hosts[host].syncs_fail = fail;

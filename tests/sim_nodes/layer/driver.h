@@ -33,6 +33,7 @@ void driver_set_uptime(int64_t host, int64_t uptime);
 /* Lets this time pass for all machines and clients, while no thread runs. */
 void driver_skip(int64_t time);
 void driver_set_disk(int64_t host, int64_t is_full, int64_t fsync_time);
+void driver_set_free_space(int64_t host, int64_t bytes);
 void driver_let_syncs_fail(int64_t host, int64_t fail);
 /* Only gives the machine another boot id. disk.py changes its files. */
 void driver_cut_power(int64_t host);

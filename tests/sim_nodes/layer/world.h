@@ -115,6 +115,7 @@ struct host {
     int64_t wall, uptime; /* what its clocks add to the time of the world */
     int64_t fsync_time;
     bool disk_is_full, syncs_fail;
+    uint32_t free_space; /* what the file system reports; 0: it does not say */
     unsigned power_cuts;
     uint16_t next_port;
     unsigned starts;

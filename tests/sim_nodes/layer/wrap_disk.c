@@ -200,6 +200,9 @@ WRAP(int, fallocate, int fd, int mode, off_t at, off_t len)
 /* The real disk must not change the run. */
 WRAP(int, fstatvfs, int fd, struct statvfs *disk)
 {
-    (void)fd, (void)disk;
-    return (int)result_of(-ENOSYS);
+    (void)fd;
+    if (own_host()->free_space == 0)
+        return (int)result_of(-ENOSYS);
+    *disk = (struct statvfs){.f_frsize = 1, .f_blocks = UINT32_MAX, .f_bavail = own_host()->free_space};
+    return 0;
 }
