@@ -35,6 +35,8 @@ class Life:
                 o = o._replace(outcome=UNKNOWN)
         elif self.fate in ("prefix", "tag"):
             o = call(DROP, self.key, ["INVALIDATE", self.fate, self.key])
+            if o.outcome == REFUSED and o.value.startswith("BUSY"):  # all nodes were asked, and only some were busy
+                o = o._replace(outcome=UNKNOWN)
             if o.outcome != OK and not call.workload.plan.keeps(self.key):  # the node deletes the group's keys later
                 self.operations.append(o._replace(kind=DEL, outcome=UNKNOWN))
         else:
