@@ -63,13 +63,7 @@ int64_t clock_compare(void)
 
 static instant shifted(instant moment, int64_t ms)
 {
-    int64_t sum;
-
-    if (moment.ms <= 0)
-        return moment;
-    if (__builtin_add_overflow(moment.ms, ms, &sum))
-        return (instant){INT64_MAX};
-    return (instant){sum > 0 ? sum : 1};
+    return moment.ms <= 0 ? moment : expiry_after(moment, (span){ms});
 }
 
 instant clock_from_unix(instant moment)

@@ -25,6 +25,16 @@ static inline instant after(instant t, span d)
 {
     return (instant){t.ms + d.ms};
 }
+/* Like after(), for an expiry, which a client may have put at any distance. The result neither overflows nor
+ * means "never". */
+static inline instant expiry_after(instant t, span d)
+{
+    int64_t sum;
+
+    if (__builtin_add_overflow(t.ms, d.ms, &sum))
+        return (instant){d.ms > 0 ? INT64_MAX : 1};
+    return (instant){sum > 0 ? sum : 1};
+}
 static inline span since(instant later, instant earlier)
 {
     return (span){later.ms - earlier.ms};
@@ -32,6 +42,13 @@ static inline span since(instant later, instant earlier)
 static inline bool is_before(instant a, instant b)
 {
     return a.ms < b.ms;
+}
+
+/* Limits a TTL for another process, which adds it to a later time, and may refuse it if that overflows. */
+#define TTL_SENT_MAX_MS (INT64_MAX / 4) /* 73 million years */
+static inline int64_t ttl_to_send(int64_t ms)
+{
+    return ms < TTL_SENT_MAX_MS ? ms : TTL_SENT_MAX_MS;
 }
 
 /* Returns the time of the wall clock. */

@@ -20,6 +20,7 @@
 #define CORRAL_COLLECTION_H
 
 #include "protocol/bytes.h"
+#include "server/base/clock.h"
 
 enum collection_kind {
     COLLECTION_HASH = 1, /* the members are fields, and have values */
@@ -90,6 +91,12 @@ bool collection_next(const uint8_t *image, size_t len, uint32_t *at, struct slic
 /* Returns the time in milliseconds at which the next field expires, so that its memory can be freed. Returns
  * infinity if no field expires. */
 double collection_next_due(const uint8_t *image, size_t len);
+/* Converts the time at which a field expires. A cast is not enough: a double rounds the latest time up to
+ * 2^63, and bytes from another node may have any number. */
+static inline instant instant_of_moment(double moment)
+{
+    return (instant){moment >= 0x1p63 ? INT64_MAX : moment >= 1 ? (int64_t)moment : 1};
+}
 
 /* Returns true if all fields have expired. */
 bool collection_is_spent(const uint8_t *image, size_t len, double now);

@@ -302,13 +302,8 @@ static void take_head(const struct replay *r, struct record_in *in, struct store
                               .sets_expiry = true,
                               .accepted = true,
                               .again = true};
-    if (bits & HEAD_EXPIRES) {
-        int64_t left_ms = record_signed(in);
-
-        if (__builtin_add_overflow(r->time.ms, left_ms, &v->expires.ms))
-            v->expires.ms = left_ms > 0 ? INT64_MAX : 1;
-        v->expires.ms = v->expires.ms > 0 ? v->expires.ms : 1; /* 0 would mean that it never expires */
-    }
+    if (bits & HEAD_EXPIRES)
+        v->expires = expiry_after(r->time, (span){record_signed(in)});
     v->cas = bits & HEAD_CAS ? record_number(in) : 0;
     tags->len = bits & HEAD_TAGS ? (unsigned)record_at_most(in, STORE_TAGS_MAX) : 0;
     for (unsigned i = 0; i < tags->len; i++) {
@@ -463,7 +458,7 @@ static enum applied prolong(struct replay *r, const struct key *key, struct reco
     int64_t left_ms = record_signed(in);
     struct store_edit e;
 
-    if (in->is_damaged || left_ms < 0 || left_ms > INT64_MAX - r->time.ms)
+    if (in->is_damaged || left_ms < 0)
         return APPLIED_DAMAGED;
     if (!expires && left_ms > 0) {
         r->created.ms = left_ms < r->time.ms ? r->time.ms - left_ms : 0;
@@ -471,7 +466,8 @@ static enum applied prolong(struct replay *r, const struct key *key, struct reco
     }
     store_edit_begin(r->x.store, r->x.local, key, r->x.now, &e);
     r->report.prolonged += e.found;
-    (void)store_edit_expire(&e, (instant){expires ? r->time.ms + left_ms : 0}); /* else it ends too early */
+    /* If this fails, the copy only ends too early. */
+    (void)store_edit_expire(&e, expires ? expiry_after(r->time, (span){left_ms}) : (instant){0});
     store_edit_end(&e);
     return APPLIED;
 }

@@ -38,9 +38,9 @@ static enum applied set_member(struct writing *w, bool is_timed, instant time, s
     if (is_timed) {
         int64_t left_ms = record_signed(in);
 
-        if (w->kind != COLLECTION_HASH || left_ms > REPLAY_TIME_MAX || left_ms <= -time.ms)
+        if (w->kind != COLLECTION_HASH || left_ms <= -time.ms)
             return APPLIED_DAMAGED;
-        moment = (double)(time.ms + left_ms);
+        moment = (double)expiry_after(time, (span){left_ms}).ms;
     }
     if (in->is_damaged || !collection_may_hold((uint8_t)w->kind, value))
         return APPLIED_DAMAGED;

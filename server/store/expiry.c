@@ -11,10 +11,10 @@
  *
  * A hash may have fields that expire before the hash itself. The walk notes the keys of such hashes. Then
  * the worker whose tick it is removes these fields. */
-#include <math.h>
 #include <stdlib.h>
 
 #include "server/base/gate.h"
+#include "server/collection/collection.h"
 #include "server/store/dropped.h"
 #include "server/store/prompt_expiry.h"
 
@@ -85,8 +85,8 @@ static void look_inside(struct shard *s, const struct found *f)
 
     if (due <= (double)s->now.ms && note_overdue(s, f))
         return; /* the fields that are left will determine the next visit */
-    if (isfinite(due) && (int64_t)due < s->walk.next_ms)
-        s->walk.next_ms = (int64_t)due;
+    if (instant_of_moment(due).ms < s->walk.next_ms)
+        s->walk.next_ms = instant_of_moment(due).ms;
 }
 
 static void remove_expired(struct shard *s, item_ref ref, uint64_t hash)

@@ -243,7 +243,7 @@ void shard_note_due(struct shard *s, const struct found *f)
     double due = shard_next_due(f);
 
     if (isfinite(due))
-        segment_expires(&s->log, segment_of(&s->log, f->ref), (instant){(int64_t)due});
+        segment_expires(&s->log, segment_of(&s->log, f->ref), instant_of_moment(due));
 }
 
 /* Makes the index refer to the copy of an item at `to`, and frees the old one. The copy is complete before,

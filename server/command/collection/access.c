@@ -480,7 +480,7 @@ enum writing_set writing_set(struct writing *w, struct slice member, struct slic
 {
     if (__builtin_expect(w->timed, 0))
         return writing_set_until(w, member, value, HASHED_NEVER);
-    STEP(w->steps, member, member, value, HASHED_NEVER);
+    STEP(w->steps, member, member, value, HASHED_NEVER, w->x->now);
     if (w->image == NULL) {
         w->len = packed_make(w->run, w->kind);
         w->image = w->run;

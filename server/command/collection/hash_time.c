@@ -275,10 +275,10 @@ void cmd_hpersist(struct exec *x, struct request *rq)
 /* Seconds are rounded up, so that a field that has not expired never has 0. */
 static int64_t time_of(const struct exec *x, double moment, struct moment_form form)
 {
-    instant until = {(int64_t)moment};
+    instant until = instant_of_moment(moment);
     int64_t ms = form.absolute ? clock_to_unix(until).ms : since(until, x->now).ms;
 
-    return form.in_seconds ? (ms + 999) / 1000 : ms;
+    return form.in_seconds ? ms / 1000 + (ms % 1000 > 0) : ms;
 }
 
 static void reply_times(struct exec *x, const struct request *rq, struct moment_form form)

@@ -156,7 +156,7 @@ enum writing_set writing_set_until(struct writing *w, struct slice field, struct
 {
     if (!w->timed && moment == HASHED_NEVER)
         return writing_set(w, field, value);
-    STEP(w->steps, member, field, value, moment - now_of(w));
+    STEP(w->steps, member, field, value, moment, w->x->now);
     if (!w->timed)
         begin_moments(w);
     if (w->image == NULL) {
@@ -184,7 +184,7 @@ bool writing_set_moment(struct writing *w, struct slice field, double moment)
     double before;
 
     if (w->steps != NULL && writing_find_until(w, field, &value, &before))
-        step_member(w->steps, field, value, moment - now_of(w));
+        step_member(w->steps, field, value, moment, w->x->now);
     if (!w->timed)
         begin_moments(w);
     w->changed = true;

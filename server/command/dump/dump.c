@@ -38,7 +38,7 @@ static int64_t first_moment(const struct reading *r)
     while (r->timed && reading_next(r, &at, &field, &value))
         if (reading_find_until(r, field, NULL, &moment) && moment < first)
             first = moment;
-    return first == HASHED_NEVER ? 0 : clock_to_unix((instant){(int64_t)first}).ms;
+    return first == HASHED_NEVER ? 0 : clock_to_unix(instant_of_moment(first)).ms;
 }
 
 static void put_moment(struct out *to, const struct reading *r, struct slice field, int64_t first)
@@ -46,9 +46,8 @@ static void put_moment(struct out *to, const struct reading *r, struct slice fie
     double moment = HASHED_NEVER;
 
     (void)reading_find_until(r, field, NULL, &moment);
-    rdb_write_length(to, moment == HASHED_NEVER
-                             ? 0
-                             : (uint64_t)(clock_to_unix((instant){(int64_t)moment}).ms - first + 1));
+    rdb_write_length(
+        to, moment == HASHED_NEVER ? 0 : (uint64_t)(clock_to_unix(instant_of_moment(moment)).ms - first + 1));
 }
 
 static enum payload_type put_members(struct out *to, const struct reading *r)
@@ -311,7 +310,7 @@ static enum writing_set put_field(struct restore *r, const struct payload_member
 {
     double moment = HASHED_NEVER;
 
-    if (m->until_ms > INT64_MAX / 2)
+    if (m->until_ms > INT64_MAX)
         return WRITING_KNOWN;
     if (m->until_ms != 0)
         moment = (double)clock_from_unix((instant){(int64_t)m->until_ms}).ms;

@@ -43,7 +43,7 @@ static size_t begin_members(struct pieces *p, const uint8_t *image, uint8_t *run
 
 struct scanning {
     const uint8_t *image;
-    double now;
+    instant now;
     struct out *steps;
 };
 
@@ -54,9 +54,10 @@ static bool put_member(const struct scanning *s, struct slice member, struct sli
 
     if (s->image[1] & COLLECTION_TIMED)
         CHECK(hashed_find_until(s->image, member, &value, &moment));
-    if (moment > s->now)
-        step_member(s->steps, member, value, moment - s->now);
-    return moment > s->now;
+    if (moment <= (double)s->now.ms)
+        return false;
+    step_member(s->steps, member, value, moment, s->now);
+    return true;
 }
 
 static void visit_member(void *arg, struct slice member, struct slice value)
@@ -369,7 +370,7 @@ bool pieces_next(struct pieces *p, struct slice image, int64_t now_ms, size_t by
         return next_of_stream(p, image.data, bytes, steps);
     if (p->kind == COLLECTION_LIST)
         return next_elements(p, image, bytes, steps);
-    return next_members(p, &(struct scanning){image.data, (double)now_ms, steps}, bytes);
+    return next_members(p, &(struct scanning){image.data, {now_ms}, steps}, bytes);
 }
 
 size_t pieces_filter(struct pieces *p, struct slice steps, struct out *filtered)

@@ -28,13 +28,13 @@ void steps_give_up(struct store_edit *edit)
 
 /* ---- members and elements ---- */
 
-void step_member(struct out *steps, struct slice member, struct slice value, double left_ms)
+void step_member(struct out *steps, struct slice member, struct slice value, double moment, instant now)
 {
-    record_put_number(steps, left_ms == HASHED_NEVER ? STEP_MEMBER : STEP_TIMED_MEMBER);
+    record_put_number(steps, moment == HASHED_NEVER ? STEP_MEMBER : STEP_TIMED_MEMBER);
     record_put_text(steps, member);
     record_put_text(steps, value);
-    if (left_ms != HASHED_NEVER)
-        record_put_signed(steps, (int64_t)left_ms);
+    if (moment != HASHED_NEVER)
+        record_put_signed(steps, since(instant_of_moment(moment), now).ms);
 }
 
 void step_no_member(struct out *steps, struct slice member)

@@ -55,8 +55,8 @@ void steps_give_up(struct store_edit *edit);
             step_##what((steps), __VA_ARGS__);                                                               \
     } while (0)
 
-/* `left_ms` is HASHED_NEVER for a member that does not expire. */
-void step_member(struct out *steps, struct slice member, struct slice value, double left_ms);
+/* `moment` is HASHED_NEVER for a member that does not expire. */
+void step_member(struct out *steps, struct slice member, struct slice value, double moment, instant now);
 void step_no_member(struct out *steps, struct slice member);
 void step_insert(struct out *steps, uint32_t index, struct slice element);
 void step_replace(struct out *steps, uint32_t index, struct slice element);
