@@ -1,5 +1,5 @@
 /* fuzz_wire_item.c - a wire item (an item serialized for another node) is refused, or writing it again gives
- * the same bytes. */
+ * the same bytes, unless its TTL was cut. */
 #include "server/nodes/handover/move.h"
 #include "tests/fuzz/target.h"
 
@@ -34,7 +34,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *in, size_t len)
         size_t size = (size_t)(rest.data - from);
         uint8_t *back = malloc(size);
         HOLDS(back != NULL && wire_item_size(&item) == size && wire_item_put(back, &item) == back + size);
-        HOLDS(memcmp(back, from, size) == 0);
+        HOLDS(memcmp(back, from, size) == 0 || item.left_ms == TTL_SENT_MAX_MS);
         free(back);
     }
     return 0;

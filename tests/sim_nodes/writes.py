@@ -25,7 +25,7 @@ NO_EFFECT = (None, b"EXISTS", b"NOT_STORED", b"NOT_FOUND")
 # Returns all that clients can see of a key, without what depends on the node or its clock.
 SHOW = """local key, call = KEYS[1], redis.call
 local function sorted(list) table.sort(list) return list end
-local function digits(ttl) return ttl < 0 and ttl or #tostring(ttl) end
+local function digits(ttl) return ttl < 0 and ttl or ttl > 1e12 and 'far' or #tostring(ttl) end
 local kind, all = call('TYPE', key).ok, {}
 if kind == 'hash' then
   for i, f in ipairs(sorted(call('HKEYS', key))) do

@@ -50,6 +50,12 @@ redis.register_function('four', function() return 4 end)"
     [[ $output == "A library of functions was not copied: ERR "*"four"* ]]
 }
 
+@test "keys with the latest possible expiry are copied" {
+    for i in {1..3000}; do echo "SET far:$i 1 PXAT 9223372036854775807"; done | old >/dev/null
+    is "3000 keys copied, 0 were here already" corral import "redis://127.0.0.1:$OLD"
+    [ "$(cli TTL far:1)" -gt 1000000000000000 ]
+}
+
 # Each server gets the changes of the other. A change must not return to the server where it was made.
 @test "with --follow, clients may use either server" {
     old SET both 1

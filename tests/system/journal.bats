@@ -112,6 +112,17 @@ is_recorded_briefly()
     is 0 cli EXISTS k:session
 }
 
+@test "keys and fields with the latest possible expiry are restored" {
+    start_keeping
+    cli SET k:far 1 PXAT 9223372036854775807
+    cli HSETEX k:hash PXAT 9223372036854775807 FIELDS 1 far 1
+    is OK cli SAVE
+    crash_and_start
+    is "2 keys and 0 libraries of functions were restored" corral restore "$BACKUP"
+    [ "$(cli TTL k:far)" -gt 1000000000000000 ]
+    [ "$(cli HTTL k:hash FIELDS 1 far)" -gt 1000000000000000 ]
+}
+
 @test "corral restore leaves newer keys alone unless it gets --replace, and says what the node may evict" {
     start_keeping
     cli MSET k:a old k:b old

@@ -79,7 +79,7 @@ uint8_t *wire_item_put_tail(uint8_t *to, const struct wire_item *item)
     unsigned flags = flags_of(item);
 
     if (flags & TIMED)
-        to = number_put(to, (uint64_t)item->left_ms, 8);
+        to = number_put(to, (uint64_t)ttl_to_send(item->left_ms), 8);
     if (flags & HERDED) {
         to = number_put(to, item->grace_ms, 4);
         to = number_put(to, item->fill_ms, 4);
@@ -116,7 +116,7 @@ static void get_rest(const uint8_t *at, unsigned flags, struct wire_item *item)
     item->leased = flags & LEASED;
     item->key_binary = flags & KEY_BINARY;
     if (flags & TIMED)
-        item->left_ms = (int64_t)get(&at, 8);
+        item->left_ms = ttl_to_send((int64_t)get(&at, 8)); /* older nodes did not limit it */
     if (flags & HERDED) {
         item->grace_ms = (uint32_t)get(&at, 4);
         item->fill_ms = (uint32_t)get(&at, 4);
@@ -144,7 +144,7 @@ static bool is_valid(const struct wire_item *item, unsigned flags)
 
     if (item->key.len > STORE_KEY_MAX)
         return false;
-    if (item->left_ms > far || item->left_ms < -far || herded != ((flags & HERDED) != 0))
+    if (item->left_ms < -far || herded != ((flags & HERDED) != 0))
         return false;
     if (item->leased && (item->token == 0 || item->lease_ms == 0 || item->lease_ms > STORE_LEASE_MAX_MS))
         return false;
@@ -356,8 +356,8 @@ enum store_status wire_item_store(struct store *store, struct store_local *local
         blob_unpin(&v.backing);
         return status;
     }
-    if (item->timed) /* 0 would mean that the item never expires */
-        v.expires = (instant){now.ms + item->left_ms != 0 ? now.ms + item->left_ms : 1};
+    if (item->timed)
+        v.expires = expiry_after(now, (span){item->left_ms});
     if (item->leased) {
         v.herd.token = item->token;
         v.herd.length_ms = item->lease_ms;

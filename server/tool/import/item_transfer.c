@@ -37,7 +37,7 @@ void item_read(const redisReply *dump, const redisReply *left, struct item *item
     }
     item->payload = bytes_of(dump);
     /* if the server reports 0, the key is about to expire */
-    item->left_ms = left->integer > 0 ? left->integer : left->integer == 0;
+    item->left_ms = left->integer > 0 ? ttl_to_send(left->integer) : left->integer == 0;
 }
 
 bool item_receive(struct side *side, struct slice key, struct item *item)
@@ -62,14 +62,13 @@ void item_free(struct item *item)
 
 struct summary item_summary(const struct item *item, int64_t asked_ms)
 {
-    int64_t left_ms = item->left_ms < INT64_MAX / 2 ? item->left_ms : INT64_MAX / 2;
     struct summary summary = {.digest = 0};
 
     if (item->payload.len == 0)
         return summary;
     summary = summary_of(item->payload, item->flags, item->tags);
-    if (left_ms > 0)
-        summary_expires(&summary, asked_ms + left_ms, clock_steady().ms + left_ms);
+    if (item->left_ms > 0)
+        summary_expires(&summary, asked_ms + item->left_ms, clock_steady().ms + item->left_ms);
     return summary;
 }
 

@@ -240,9 +240,10 @@ static bool read_item(struct exec *x, const struct key *key, uint8_t *tags, stru
     if ((exists = edit.found)) {
         store_edit_tags(&edit, &numbers);
         *bytes = store_edit_value(&edit).len;
-        *item = (struct item){.flags = edit.flags,
-                              .tags = {tags, numbers.len * RECORD_TAG_BYTES},
-                              .left_ms = edit.expires.ms != 0 ? since(edit.expires, x->now).ms : 0};
+        *item =
+            (struct item){.flags = edit.flags,
+                          .tags = {tags, numbers.len * RECORD_TAG_BYTES},
+                          .left_ms = edit.expires.ms != 0 ? ttl_to_send(since(edit.expires, x->now).ms) : 0};
         for (unsigned i = 0; i < numbers.len; i++)
             tags = number_put(tags, numbers.tags[i], RECORD_TAG_BYTES);
     }

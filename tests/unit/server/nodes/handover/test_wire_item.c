@@ -164,6 +164,21 @@ static void the_time_on_the_way_counts_for_value_grace_and_lease(void **state)
     store_edit_end(&e);
 }
 
+static void the_longest_ttl_is_cut_in_both_directions(void **state)
+{
+    const struct wire_item item = {
+        .key = slice_of("k"), .value = slice_of("v"), .timed = true, .left_ms = INT64_MAX};
+    struct slice rest = {bytes, wire_item_size(&item)};
+    uint8_t *ttl = wire_item_put(bytes, &item) - 8;
+    struct wire_item decoded;
+
+    (void)state;
+    assert_true(number_get(ttl, 8) == INT64_MAX / 4);
+    number_put(ttl, INT64_MAX, 8);
+    assert_true(wire_item_take(&rest, &decoded));
+    assert_true(decoded.left_ms == INT64_MAX / 4);
+}
+
 static void a_value_without_expiry_and_an_empty_one(void **state)
 {
     (void)state;
@@ -411,7 +426,8 @@ static void damaged_wire_items_are_refused(void **state)
             size_t used = len - s.len;
             assert_int_equal(wire_item_size(&wire_item), used);
             wire_item_put(back, &wire_item);
-            assert_memory_equal(back, broken, used);
+            if (wire_item.left_ms != TTL_SENT_MAX_MS) /* it may have been cut */
+                assert_memory_equal(back, broken, used);
         }
         free(broken);
     }
@@ -450,6 +466,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(all_properties_of_a_value_are_moved, begin, end),
         cmocka_unit_test_setup_teardown(the_time_on_the_way_counts_for_value_grace_and_lease, begin, end),
+        cmocka_unit_test(the_longest_ttl_is_cut_in_both_directions),
         cmocka_unit_test_setup_teardown(a_value_without_expiry_and_an_empty_one, begin, end),
         cmocka_unit_test_setup_teardown(a_large_value_is_moved, begin, end),
         cmocka_unit_test_setup_teardown(a_collection_is_moved, begin, end),
