@@ -50,7 +50,7 @@ static inline void origins_hit(struct exec *x, const struct key *key, const stru
     enum { FARTHEST = 23 };
     int64_t reach = (int64_t)peek->herd.fill_ms * option_live(x->options, origin_refresh_beta) * FARTHEST;
 
-    if (peek->expires.ms != 0 && since(peek->expires, x->now).ms * 100 < reach)
+    if (peek->expires.ms != 0 && since(peek->expires, x->now).ms < (reach + 99) / 100)
         origins_hit_slow(x, key, peek);
 }
 
