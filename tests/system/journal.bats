@@ -112,15 +112,24 @@ is_recorded_briefly()
     is 0 cli EXISTS k:session
 }
 
-@test "keys and fields with the latest possible expiry are restored" {
+@test "keys with the latest possible expiry and other extreme numbers are restored" {
     start_keeping
     cli SET k:far 1 PXAT 9223372036854775807
     cli HSETEX k:hash PXAT 9223372036854775807 FIELDS 1 far 1
+    # These two are so large that they are sent in parts.
+    cli COPY k:hash k:large
+    head -c 600000 /dev/urandom | cli -x HSET k:large padding
+    head -c 600000 /dev/urandom | cli -x XADD k:stream 1 padding
+    cli XSETID k:stream 1 ENTRIESADDED 9223372036854775807
+    cli XADD k:stream 2 one more
     is OK cli SAVE
     crash_and_start
-    is "2 keys and 0 libraries of functions were restored" corral restore "$BACKUP"
+    is "4 keys and 0 libraries of functions were restored" corral restore "$BACKUP"
     [ "$(cli TTL k:far)" -gt 1000000000000000 ]
     [ "$(cli HTTL k:hash FIELDS 1 far)" -gt 1000000000000000 ]
+    [ "$(cli HTTL k:large FIELDS 1 far)" -gt 1000000000000000 ]
+    is 2 cli XLEN k:stream
+    is 4 cli DBSIZE
 }
 
 @test "corral restore leaves newer keys alone unless it gets --replace, and says what the node may evict" {

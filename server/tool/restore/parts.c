@@ -338,7 +338,7 @@ static void expire_field(struct parts *p, const struct reading *r, struct slice 
     if (moment == HASHED_NEVER)
         return;
     begin_request(p, "HPEXPIREAT");
-    add_number(p, (uint64_t)clock_to_unix((instant){(int64_t)moment}).ms);
+    add_number(p, (uint64_t)clock_to_unix(instant_of_moment(moment)).ms);
     add_text(p, "FIELDS");
     add_text(p, "1");
     add_word(p, field);

@@ -185,7 +185,7 @@ static void send_whole(struct database *d, struct exec *x, const struct key *key
 }
 
 /* RESTORE may succeed where parts fail. It needs no right to other commands, and no room for the old and the
- * new value together. */
+ * new value together. And it takes numbers that are too large for HPEXPIREAT and XSETID. */
 static bool may_succeed_whole(const struct upload *u, const struct item *item, size_t bytes)
 {
     /* This program and the node need three times as much, and they may be in the same container. */
@@ -194,7 +194,8 @@ static bool may_succeed_whole(const struct upload *u, const struct item *item, s
     if (is_oom(item->why))
         return u->replaces && (bytes <= SMALL_BYTES || bytes <= machine_memory("").bytes / PART_OF_MEMORY);
     return strncmp(item->why, "NOPERM ", 7) == 0 || strncmp(item->why, "ERR unknown command", 19) == 0 ||
-           strstr(item->why, "filter-max-bytes") != NULL;
+           strstr(item->why, "filter-max-bytes") != NULL ||
+           strstr(item->why, "invalid expire time") != NULL || strstr(item->why, "out of range") != NULL;
 }
 
 /* A node closes the connection if a request is too large for it. So the key is sent alone, and the others can
