@@ -16,7 +16,6 @@
 #include "cluster/slot.h"
 
 enum {
-    PLACEMENT_VERSION = 1,
     GRANULES_MIN = 64,
     GRANULES_DEFAULT = 1024,
     GRANULES_MAX = SLOTS,

@@ -11,15 +11,18 @@ static void answer_item(struct cluster *c, const struct address *from, const str
                         struct grant_item item, struct grant_writer *w, int64_t now)
 {
     struct grant_request q = {item.granule, item.data_epoch, item.flags & GRANT_FLAG_SERVING, item.mark, {0}};
+    const struct node_process *holder = &holders_at(c->table, item.granule)->holder;
+    struct grant_entry *entry = &c->leases->entries[item.granule];
     struct grant_reply a;
 
     if (m->type == GRANT_TAKE_OVER)
         q = (struct grant_request){item.granule, {item.mark, m->asker, 0}, false, 0, item.data_epoch};
     /* A voter that has left grants no new data epoch, because it will be gone when a quorum must vouch. */
-    if (c->left && !data_epoch_continues(&q.data_epoch, &c->leases->entries[item.granule].data_epoch))
+    if (c->left && !data_epoch_continues(&q.data_epoch, &entry->data_epoch))
         return;
-    if (cluster_life(c, &holders_at(c->table, item.granule)->holder) == HOLDER_LIVES)
-        voter_on_served(&c->leases->voter, item.granule);
+    entry->held &= cluster_life(c, holder) != HOLDER_LIVES; /* no node has to wait for saved items then */
+    if (q.copied.number > 0 && wait_for_return_us(c, holder) == 0)
+        entry->fenced_us = 0; /* the holder is not expected back */
     a = voter_ask(&c->leases->voter, m->asker, &q, now);
     if (a.is_withheld)
         return;

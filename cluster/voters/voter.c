@@ -147,11 +147,6 @@ void voter_recall(struct voter_state *s, unsigned granule, const struct voter_ke
     }
 }
 
-void voter_on_served(struct voter_state *s, unsigned granule)
-{
-    s->entries[granule].held = false;
-}
-
 void voter_opens(struct voter_state *s, int64_t at_us)
 {
     if (at_us > s->latest_us && at_us < s->silent_until_us)
@@ -238,14 +233,24 @@ static bool follows_fence(const struct grant_request *q)
     return q->data_epoch.number > q->copied.number + NUMBERS_PER_FENCE;
 }
 
+/* A fence takes several packets, and a standby must not win only the granules in the lost ones. If this is no
+ * fence, the holder's next renewal ends the wait. Without vote files, a standby would not wait this long. */
+static void expect_fence(struct voter_state *s, uint64_t holder, int64_t now)
+{
+    for (struct grant_entry *e = s->entries; e < s->entries + s->granules; e++)
+        if (s->is_durable && is_vouched_for(e, holder))
+            e->fenced_us = now + TAKEOVER_LEASES * s->lease_us;
+}
+
 /* Valid replicas differ only after a fence. So claims that count no fence do not delay each other. */
 static bool has_rival(struct voter_state *s, const struct grant_entry *e, uint64_t asker,
                       const struct grant_request *q, int64_t now)
 {
     const struct takeover *t = takeover_place(s, e->holder);
 
-    return has_copies(e, q) && e->holder != asker && t->holder == e->holder && t->standby != asker &&
-           now < t->until_us && (t->follows_fence || follows_fence(q));
+    return (now < e->fenced_us && data_epoch_compare(&q->copied, &e->data_epoch) == 0) || /* the holder */
+           (has_copies(e, q) && e->holder != asker && t->holder == e->holder && t->standby != asker &&
+            now < t->until_us && (t->follows_fence || follows_fence(q)));
 }
 
 /* A standby renews at least in every second round, and asks for all that it still claims in each round. */
@@ -366,6 +371,8 @@ struct grant_reply voter_ask(struct voter_state *s, uint64_t asker, const struct
         same = unchanged || data_epoch_continues(&e->data_epoch, &q->data_epoch) || has_copies(e, q);
         if (has_copies(e, q) && e->holder != asker && (now >= e->until_us || follows_fence(q)))
             side_with_standby(s, e->holder, asker, q, now);
+        if (unchanged && now >= e->fenced_us && !data_epoch_continues(&e->data_epoch, &q->data_epoch))
+            expect_fence(s, asker, now);
         note_claim(s, e, q->copied.number > 0 && e->holder != asker, now);
         if (e->holder != asker)
             e->before_us = 0;
@@ -379,7 +386,7 @@ struct grant_reply voter_ask(struct voter_state *s, uint64_t asker, const struct
         note_change(s, e);
     }
     e->until_us = now + s->lease_us;
-    e->ceded_us = 0;
+    e->ceded_us = e->fenced_us = 0;
     e->held = false;
     return (struct grant_reply){true, e->vouches, e->revouches, e->data_epoch, e->mark, false};
 }
@@ -411,9 +418,11 @@ bool voter_renew(struct voter_state *s, uint64_t asker, uint64_t marks, int64_t 
     }
     if (ours != marks)
         return false;
-    for (unsigned g = 0; g < s->granules; g++)
-        if (is_renewed(s, &s->entries[g], asker))
-            s->entries[g].until_us = now + s->lease_us;
+    for (struct grant_entry *e = s->entries; e < s->entries + s->granules; e++)
+        if (is_renewed(s, e, asker)) {
+            e->until_us = now + s->lease_us;
+            e->fenced_us = 0;
+        }
     return true;
 }
 

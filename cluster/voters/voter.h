@@ -36,6 +36,7 @@
  * standby thus decides about its whole replica: the holder gets nothing until the standby has withdrawn, or
  * has been in contact with the voter for a lease, in which it can ask for the rest. If the standby stays
  * silent, this ends after TAKEOVER_LEASES. After a fence, a voter also sides with only one of two standbys.
+ * And if it has got only a part of a fence, standbys wait that long for the holder's other granules.
  * (9) In a split vote, neither node gets a majority. A standby that gives up without having served
  * *withdraws* its claim, and the voter restores its former entry, as if the standby's requests had been lost.
  * While the claim may be open, the voter does not answer the former holder, because a refusal would make that
@@ -136,10 +137,11 @@ struct grant_entry {
      * the voter still has to wait until this time. */
     int64_t before_us;
     bool vouches, revouches;
-    bool held;              /* see voter_recall() */
+    bool held;              /* see voter_recall(). The caller may clear it */
     uint64_t change;        /* the number of the last change of holder or data epoch; see rule (10) */
     uint64_t restored_mark; /* the mark that came from the vote file; only for voter_check() */
     int64_t reserved_us;    /* until this time, only a node with a replica can become the holder */
+    int64_t fenced_us;      /* until this time, standbys wait; see rule (8). The caller may clear it */
     int64_t ceded_us;       /* until this time, the holder does not get the granule back; see rule (8) */
     /* Not 0: the holder is a standby that has not reported that it serves. Its claim is open until then. */
     int64_t claim_us;
@@ -223,9 +225,6 @@ struct voter_kept voter_keep(const struct voter_state *, unsigned granule);
  * same data. A node that has saved its items gets this time to ask for them. Other nodes do not get the
  * granule before. An entry from the vote file stays, because the save-file may be older. */
 void voter_recall(struct voter_state *, unsigned granule, const struct voter_kept *kept, int64_t hold_us);
-
-/* Reports that some node serves the granule now, so no node has to wait for a saved one. */
-void voter_on_served(struct voter_state *, unsigned granule);
 
 /* The names of all processes of one node have the same upper half. */
 #define VOTER_NODE_BITS (UINT64_MAX << 32)

@@ -32,6 +32,19 @@ def losing_nothing(s):
     assert acknowledged <= set(s.ask(s.nodes.running()[0], "SMEMBERS", key))
 
 
+def fence_in_part(s, k, request):
+    """Node K executes the request, which its standby misses. Then the third node gets only some packets of the fence."""
+    standby, fences = s.nodes.standby_of(k), s.info(k, "cluster_standby_struck_out")
+    (voter,) = set(s.nodes.running()) - {k, standby}
+    with s.routes([(voter, k)], latency=0.15), s.cut([k], [standby]):
+        writer = s.client(k)
+        writer.send(request)
+        s.until(lambda: s.info(k, "cluster_standby_struck_out") > fences)
+        sleep(0.05)
+        with s.routes([(k, voter)], loss=60):
+            sleep(0.2)
+
+
 @contextlib.contextmanager
 def away_without_standby(s, k):
     """Node K fences its standby, and is cut off before another one has a replica."""

@@ -154,6 +154,42 @@ static void a_voter_sides_with_the_holder_or_its_standby_for_all_granules(void *
     }
 }
 
+/* Alice raises the data epoch of only the first of her two granules, and is then silent. */
+static void a_standby_waits_for_the_rest_of_a_fence(void **state)
+{
+    enum { STAYS_AWAY, RENEWS, NO_VOTE_FILE };
+    struct data_epoch its = data_epoch(1, ALICE, 0), raised = data_epoch(2, ALICE, 0), none = {0};
+
+    for (int kind = STAYS_AWAY; kind <= NO_VOTE_FILE; kind++) {
+        struct grant_request q[2] = {{0, its, true, 0, none}, {1, its, true, 0, none}};
+        struct grant_request claim = {1, data_epoch(2, BOB, 0), false, 0, its};
+
+        set_up(state);
+        if (kind != NO_VOTE_FILE)
+            (void)voter_begin_sync(&voters[0]);
+        for (unsigned g = 0; g < 2; g++) {
+            q[g].mark = voter_ask(&voters[0], ALICE, &q[g], now).mark;
+            assert_true(voter_ask(&voters[0], ALICE, &q[g], now).vouches);
+        }
+        now++;
+        q[0].data_epoch = raised;
+        q[0].mark = voter_ask(&voters[0], ALICE, &q[0], now).mark;
+        if (kind == RENEWS) {
+            voter_end_sync(&voters[0], voter_begin_sync(&voters[0]));
+            assert_true(voter_ask(&voters[0], ALICE, &q[0], ++now).vouches);
+            assert_true(
+                voter_renew(&voters[0], ALICE, voter_add_mark(voter_add_mark(0, q[0].mark), q[1].mark), now));
+        }
+        now += T;
+        assert_true(grants(BOB, 0, data_epoch(3, BOB, 0), raised)); /* a replica from after the fence */
+        if (kind == STAYS_AWAY) {
+            assert_true(voter_ask(&voters[0], BOB, &claim, now).is_withheld);
+            now += (TAKEOVER_LEASES - 1) * T;
+        }
+        assert_true(voter_ask(&voters[0], BOB, &claim, now).vouches);
+    }
+}
+
 /* Bob has got one of Alice's two granules, and is then silent for a while. */
 static void a_takeover_ends_when_the_standby_has_had_time_or_withdraws(void **state)
 {
@@ -696,6 +732,7 @@ int main(void)
                                        TEST(a_grant_that_runs_out_is_reserved_for_standbys),
                                        TEST(a_node_that_serves_need_not_wait_for_standbys),
                                        TEST(a_voter_sides_with_the_holder_or_its_standby_for_all_granules),
+                                       TEST(a_standby_waits_for_the_rest_of_a_fence),
                                        TEST(a_takeover_ends_when_the_standby_has_had_time_or_withdraws),
                                        TEST(after_a_fence_a_voter_sides_with_one_standby),
                                        TEST(a_withdrawn_claim_leaves_no_trace),
