@@ -479,13 +479,15 @@ static void end_search(struct worker *w, struct replica *replica)
 
     (void)notes_select(w->server->notes, NOTE_RETAINED, is_retained_for_dead, &f, SIZE_MAX, &f.names);
     bring_named(w, &f.names);
+    for (unsigned g = 0; g < w->routes.routes->view->rules.granules; g++)
+        if (all->searched[g] == replica->owner && (all->taken_over[g] & HAS_ITEMS))
+            missed_expiries_take_over(&replica->expiries, g);
+    missed_expiries_tick(w, &replica->expiries); /* at the next tick, the granules may have moved on */
     for (unsigned g = 0; g < w->routes.routes->view->rules.granules; g++) {
         if (all->searched[g] != replica->owner)
             continue;
         all->searched[g] = HIDDEN_NOBODY;
         all->is_brought[g] = true;
-        if (all->taken_over[g] & HAS_ITEMS)
-            missed_expiries_take_over(&replica->expiries, g);
         control_brought(w->server->control, (uint16_t)g);
     }
     replica->brings = false;
@@ -503,8 +505,9 @@ static void bring_some(struct worker *w, struct replica *replica)
         return;
     }
     f.db = hidden->clients[replica->bring_db];
+    /* Includes items that have just expired, so that their events are not left behind. */
     replica->bring_cursor = store_scan(w->server->store, replica->bring_db, replica->bring_cursor, STEP_ITEMS,
-                                       w->now, note_name, &f);
+                                       (instant){0}, note_name, &f);
     bring_named(w, &f.names);
     replica->bring_db += replica->bring_cursor == 0;
 }
