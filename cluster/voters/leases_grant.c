@@ -21,8 +21,8 @@ static void answer_item(struct cluster *c, const struct address *from, const str
     if (c->left && !data_epoch_continues(&q.data_epoch, &entry->data_epoch))
         return;
     entry->held &= cluster_life(c, holder) != HOLDER_LIVES; /* no node has to wait for saved items then */
-    if (q.copied.number > 0 && wait_for_return_us(c, holder) == 0)
-        entry->fenced_us = 0; /* the holder is not expected back */
+    if (q.copied.number > 0 && (c->leases->voter.joint || wait_for_return_us(c, holder) == 0))
+        entry->fenced_us = 0; /* the vouches would end during the wait, or the holder is not expected back */
     a = voter_ask(&c->leases->voter, m->asker, &q, now);
     if (a.is_withheld)
         return;
