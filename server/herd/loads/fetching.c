@@ -460,7 +460,7 @@ static bool must_wait(struct fetching *f, struct row *r, const struct fetching_b
     if (!(own && by->looks_twice) && awaits_old(r, by, until))
         return true;
     if (!r->misses || !is_worth_waiting(r, by) || !are_enough(r, by, until) ||
-        small_herds_release(&f->rows->small_herds, r, by, until))
+        small_herds_release(&f->rows->small_herds, r, by, r->sent_now - allowed(r, by), until))
         return false;
     return !(own && waits_for_itself(r, by, until));
 }

@@ -1,5 +1,7 @@
 #include "server/herd/loads/small_herds.h"
 
+#include <sys/param.h>
+
 #include "server/herd/loads/fetching_row.h"
 
 enum {
@@ -35,10 +37,12 @@ static bool pauses(struct small_herds *herds, const struct fetching_by *by, inst
 }
 
 bool small_herds_release(struct small_herds *herds, const struct row *r, const struct fetching_by *by,
-                         instant *until)
+                         unsigned released, instant *until)
 {
     unsigned readers = row_fetches(r) + by->waiting + !by->waits;
 
+    if (by->took.ms == 0) /* a reader whose pause another worker has just ended may still count as waiting */
+        readers = MAX(readers - MIN(released, by->waiting), row_fetches(r) + 1);
     if (by->copies || readers > READERS_MAX)
         return false;
     if (by->took.ms == 0)

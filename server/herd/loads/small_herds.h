@@ -18,9 +18,9 @@ struct small_herds {
 };
 
 /* Call this for a request that would wait until `until`, under the lock of the row. Returns true if it gets a
- * miss instead. Otherwise, `until` may become earlier. */
+ * miss instead. Otherwise, `until` may become earlier. `released`: the fetches beyond those of the round. */
 bool small_herds_release(struct small_herds *herds, const struct row *row, const struct fetching_by *by,
-                         instant *until);
+                         unsigned released, instant *until);
 /* Call this when a value has ended a fetch. */
 void small_herds_note_value(struct small_herds *herds, const struct fetching_by *by);
 
