@@ -41,7 +41,8 @@ bool small_herds_release(struct small_herds *herds, const struct row *r, const s
 {
     unsigned readers = row_fetches(r) + by->waiting + !by->waits;
 
-    if (by->took.ms == 0) /* a reader whose pause another worker has just ended may still count as waiting */
+    /* A request that another thread has just released may still count as waiting. */
+    if (by->took.ms == 0 && by->waits && since(by->now, r->last_miss).ms <= 1)
         readers = MAX(readers - MIN(released, by->waiting), row_fetches(r) + 1);
     if (by->copies || readers > READERS_MAX)
         return false;
