@@ -14,6 +14,8 @@
  * Then all members are told that the command is settled, and only after that the client gets its reply. So
  * every node knows that later writes are newer than the command (groups/groups.h). If a node does not
  * receive this message, it drops such items when they move to it, and their keys are misses. */
+#include <sys/param.h>
+
 #include "protocol/cut.h"
 #include "server/core/post.h"
 #include "server/core/state.h"
@@ -39,12 +41,14 @@ static bool agrees(const struct ask *p, uint64_t members)
     return cut_is_error(p->reply) || slice_equals(p->reply, slice_of(text));
 }
 
-/* Each repetition is another drop, which the member has to remember. So the pauses grow during a failover. */
-static span pause_of(const struct exec *x)
+/* Each repetition is another drop, which the member has to remember. So the pauses grow during a failover.
+ * A pause leaves time to ask again before the deadline. */
+static span pause_of(const struct exec *x, const struct gather *g)
 {
     int64_t ms = since(x->steady, wait_budget_began(x)).ms / PAUSE_PART;
+    int64_t left_ms = since(g->deadline, x->steady).ms;
 
-    return (span){ms > LOOK_AGAIN_MS ? ms : LOOK_AGAIN_MS};
+    return (span){MAX(MIN(ms, left_ms / 2), LOOK_AGAIN_MS)};
 }
 
 /* Members with a different answer are asked again, after a pause. */
@@ -59,7 +63,7 @@ static void compare(struct exec *x, struct gather *g)
             continue;
         gather_again(p);
         p->is_poll = true;
-        g->again = after(x->steady, pause_of(x));
+        g->again = after(x->steady, pause_of(x, g));
         g->version = x->worker->routes.routes->version;
     }
 }
