@@ -13,6 +13,7 @@ from delete_history import FILL, LOCK, OLD, Case
 from dialects import DIALECTS, Resp2, Text, read_resp, resp
 from history import DEL, GET, MISS, OK, SET, UNKNOWN, Operation
 from machine import ADDRESS, now, sleep
+from standby_steps import within
 from workload import PORT, Workload, tally
 
 FORMS = ["resp2", "multi", "several", "multi several", "text", "meta", "binary", "script"]
@@ -107,6 +108,8 @@ class Deleters(Workload):
         w = self.weather
         w.calm_down()
         sleep(steps.AFTERMATH / 2)
+        if fault == "crash" and not within(steps.READY, self.any_node_may_vanish):
+            return
         ranges = self.nodes.holders(self.nodes.serving()[0])
         if len(self.nodes.serving()) < 3 or not ranges:
             return
@@ -130,6 +133,11 @@ class Deleters(Workload):
             w.calm_down()
             w.wait("hints did not end", lambda: self.nodes.figures(self.entry).get("hints_waiting") == "0")
             self.cases += [Case(o, None, self.read(self.third, o.key)) for o in self.drops]
+
+    def any_node_may_vanish(self):
+        """While one voter becomes three, there is no quorum without the first."""
+        every = {k: self.nodes.figures(k) for k in self.nodes.running()}
+        return all(every.values()) and len(steps.may_vanish(self.weather, every)) == len(every)
 
     def stored_keys(self):
         keys = itertools.islice(self.free_keys, len(FORMS))
