@@ -134,7 +134,7 @@ struct queued *transaction_take(struct session *s)
     t->len = 0;
     t->bytes = 0;
     t->blobs = 0;
-    t->is_aborted = false;
+    t->is_aborted = t->lacks_answer = false;
     show(s);
     return first;
 }

@@ -221,8 +221,11 @@ bool everywhere_in_queue(const struct transaction *t)
     return transaction_has(t, asks_all);
 }
 
+/* Each wait stops this node, so later requests of the transaction for all nodes fail at once. */
 static void reply_unanswered(struct exec *x)
 {
+    if (!x->scripted)
+        x->session->transaction->lacks_answer = true;
     reply_error(x, "CLUSTERDOWN a node of the cluster does not answer");
 }
 
@@ -270,6 +273,8 @@ void everywhere_run_queued(struct exec *x, const struct command *command, struct
     s->gather = x->gathered = NULL;
     if (kind == EVERYWHERE_REFUSED)
         command_run_queued(x, command, rq);
+    else if (!x->scripted && s->transaction->lacks_answer)
+        reply_unanswered(x);
     else if (kind == EVERYWHERE_GATHERED)
         run_gathered(x, command, rq);
     else
