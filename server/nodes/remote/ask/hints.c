@@ -306,13 +306,22 @@ static bool waits_for_backlog(struct hint *h)
     return h->goes_last;
 }
 
+/* This node may wait long for a key that it has asked for as the joint node. The key's home may still serve
+ * it meanwhile, so the hint goes there, like those of other nodes. */
+static uint16_t holder_or_home(struct worker *w, uint8_t db, struct slice name)
+{
+    uint16_t holder = keys_holder(w, db, name), home = routes_holder(w->routes.routes, slot_of_key(name));
+
+    return holder == ROUTE_NOBODY && home != ROUTE_HERE ? home : holder;
+}
+
 enum attempt { SENT, LATER, NEVER };
 
 static enum attempt attempt(struct hint *h)
 {
     struct worker *w = h->all->worker;
     uint8_t db = server_db(w->server, h->id[0]);
-    uint16_t holder = keys_holder(w, db, name_of(h)), to = holder;
+    uint16_t holder = holder_or_home(w, db, name_of(h)), to = holder;
     const struct link *l;
 
     if (!hints_cover(w->server, db, name_of(h)))
