@@ -60,6 +60,7 @@ struct sum {
     size_t keys; /* for RANDOMKEY: how many nodes have any */
     struct out bytes;
     bool answered, valid, refused;
+    bool has_replied; /* the last node that was asked, even if its reply is an error or too long */
 };
 
 /* For RANDOMKEY: each node that has keys has the same chance. */
@@ -109,6 +110,7 @@ static void on_answer(void *arg, struct call *call, const struct call_answer *an
 
     (void)call;
     a->sum->answered = true;
+    a->sum->has_replied = answer->end == CALL_ANSWERED || answer->end == CALL_TOO_LONG;
     a->sum->refused = answer->end == CALL_REFUSED;
     a->sum->valid = answer->end == CALL_ANSWERED &&
                     (a->kind == EVERYWHERE_GATHERED ? gather_add_reply(a->x, gather_of(a->x), answer->bytes)
@@ -131,7 +133,7 @@ static bool ask_once(struct exec *x, uint16_t member, enum everywhere_kind kind,
     struct link *l = links_to(x->worker->links, member);
     struct call *call = l != NULL && l->state == LINK_UP ? call_begin(x->worker, member, rq, &o) : NULL;
 
-    s->answered = s->valid = s->refused = false;
+    s->answered = s->valid = s->refused = s->has_replied = false;
     if (call == NULL)
         return false;
     call_count_silence_from_now(call);
@@ -192,6 +194,9 @@ static bool ask_others(struct exec *x, enum everywhere_kind kind, const struct r
 
     for (uint16_t i = 0; i < r->view->member_count && ok; i++)
         ok = i == r->self || !view_lives(r->view, i) || ask(x, i, kind, rq, s) || has_stopped(x, i);
+    /* Each wait stops this node, so later requests of a transaction for all nodes fail at once. */
+    if (!ok && !s->has_replied && x->session->transaction != NULL)
+        x->session->transaction->lacks_answer = true;
     return ok;
 }
 
@@ -221,11 +226,8 @@ bool everywhere_in_queue(const struct transaction *t)
     return transaction_has(t, asks_all);
 }
 
-/* Each wait stops this node, so later requests of the transaction for all nodes fail at once. */
 static void reply_unanswered(struct exec *x)
 {
-    if (!x->scripted)
-        x->session->transaction->lacks_answer = true;
     reply_error(x, "CLUSTERDOWN a node of the cluster does not answer");
 }
 
