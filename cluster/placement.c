@@ -15,6 +15,7 @@
 #include <stdlib.h>
 
 #include "server/base/check.h"
+#include "server/base/hash/splitmix.h"
 
 /* ---- costs ---- */
 
@@ -30,11 +31,7 @@ uint64_t placement_node_key(const struct node_id *id)
 /* Returns element number `granule` of the SplitMix64 sequence that starts with the key of the node. */
 static inline uint64_t draw(uint64_t node_key, unsigned granule)
 {
-    uint64_t z = node_key + (granule + 1) * 0x9e3779b97f4a7c15;
-
-    z = (z ^ z >> 30) * 0xbf58476d1ce4e5b9;
-    z = (z ^ z >> 27) * 0x94d049bb133111eb;
-    return z ^ z >> 31;
+    return splitmix(node_key + (granule + 1) * 0x9e3779b97f4a7c15);
 }
 
 /* Returns -log2(h / 2^64) in units of 2^-32, with an error of up to 5e-5. It uses only integers, so that all

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "server/base/check.h"
+#include "server/base/hash/splitmix.h"
 
 /* The mark is a copy from the record, so that a search reads only this array. */
 struct live {
@@ -22,13 +23,6 @@ struct roster {
     uint64_t bucket[DIGEST_BUCKETS];
 };
 
-static uint64_t mix(uint64_t z)
-{
-    z = (z ^ z >> 30) * 0xbf58476d1ce4e5b9;
-    z = (z ^ z >> 27) * 0x94d049bb133111eb;
-    return z ^ z >> 31;
-}
-
 static bool is_live(const struct record *r)
 {
     return r->state <= MEMBER_SUSPECT;
@@ -44,12 +38,12 @@ unsigned roster_bucket(const struct node_id *id)
 static void digest_toggle(struct roster *roster, const struct record *r)
 {
     if (is_live(r))
-        roster->bucket[roster_bucket(&r->id)] ^= mix(mix(node_id_mark(&r->id)) ^ r->incarnation);
+        roster->bucket[roster_bucket(&r->id)] ^= splitmix(splitmix(node_id_mark(&r->id)) ^ r->incarnation);
 }
 
 static inline uint32_t table_slot(const struct roster *roster, const struct node_id *id)
 {
-    uint32_t slot = (uint32_t)mix(number_get(id->bytes, 8)) & roster->mask;
+    uint32_t slot = (uint32_t)splitmix(number_get(id->bytes, 8)) & roster->mask;
 
     while (roster->table[slot] != 0 &&
            !node_id_equals(&roster->members[roster->table[slot] - 1].record.id, id))

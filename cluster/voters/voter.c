@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "server/base/check.h"
+#include "server/base/hash/splitmix.h"
 
 /* A reservation lasts a quarter of a lease. A node that waits for a granule asks four times in this time. */
 enum { RESERVED_PART = 4 };
@@ -461,13 +462,10 @@ void voter_withdraw(struct voter_state *s, uint64_t asker, unsigned granule,
     note_change(s, e);
 }
 
-/* The marks of one voter are close together, so they are spread over all bits first, with the last step of
- * SplitMix64. */
+/* The marks of one voter are close together, so they are spread over all bits first. */
 uint64_t voter_add_mark(uint64_t marks, uint64_t mark)
 {
-    mark = (mark ^ mark >> 30) * UINT64_C(0xbf58476d1ce4e5b9);
-    mark = (mark ^ mark >> 27) * UINT64_C(0x94d049bb133111eb);
-    return marks + (mark ^ mark >> 31);
+    return marks + splitmix(mark);
 }
 
 void voter_check(const struct voter_state *s)

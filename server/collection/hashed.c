@@ -7,6 +7,7 @@
 #include "server/base/check.h"
 #include "server/base/process/spent_pages.h"
 #include "server/base/racy.h"
+#include "server/base/hash/splitmix.h"
 #include "server/collection/entry.h"
 #include "server/collection/order.h"
 #include "server/collection/packed.h"
@@ -488,11 +489,7 @@ bool hashed_next(const uint8_t *image, uint32_t *at, struct slice *member, struc
 
 static uint64_t next_rng(uint64_t *rng)
 {
-    uint64_t z = (*rng += UINT64_C(0x9e3779b97f4a7c15));
-
-    z = (z ^ (z >> 30)) * UINT64_C(0xbf58476d1ce4e5b9);
-    z = (z ^ (z >> 27)) * UINT64_C(0x94d049bb133111eb);
-    return z ^ (z >> 31);
+    return splitmix(*rng += UINT64_C(0x9e3779b97f4a7c15));
 }
 
 /* Chooses a random bucket and a random position in it, until there is a member at this position. So members

@@ -15,7 +15,7 @@
 #include <stdatomic.h>
 
 #include "protocol/bytes.h"
-#include "server/base/sha1.h"
+#include "server/base/hash/sha1.h"
 
 struct command;
 struct request;

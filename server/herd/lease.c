@@ -5,6 +5,7 @@
 #include <sys/random.h>
 
 #include "server/base/check.h"
+#include "server/base/hash/splitmix.h"
 
 enum lease_state lease_state(const struct store_edit *e)
 {
@@ -36,15 +37,6 @@ uint32_t lease_took(const struct store_edit *e)
 
 /* ---- tokens ---- */
 
-/* The last step of splitmix64. It maps each number to a different one, so increasing numbers never give the
- * same result twice. */
-static uint64_t scatter(uint64_t z)
-{
-    z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9u;
-    z = (z ^ (z >> 27)) * 0x94d049bb133111ebu;
-    return z ^ (z >> 31);
-}
-
 static _Atomic uint64_t tokens_seed;
 static pthread_once_t seeded = PTHREAD_ONCE_INIT;
 
@@ -53,7 +45,7 @@ static void seed_tokens(void)
     uint64_t seed = 0;
 
     if (getrandom(&seed, sizeof seed, GRND_NONBLOCK) != sizeof seed)
-        seed = scatter((uint64_t)clock_now_us());
+        seed = splitmix((uint64_t)clock_now_us());
     atomic_store_explicit(&tokens_seed, seed, memory_order_relaxed);
 }
 
@@ -65,7 +57,7 @@ uint64_t lease_new_token(void)
     pthread_once(&seeded, seed_tokens);
     do {
         token =
-            scatter(atomic_fetch_add_explicit(&tokens_seed, 1, memory_order_relaxed)) >> (64 - RANDOM_BITS);
+            splitmix(atomic_fetch_add_explicit(&tokens_seed, 1, memory_order_relaxed)) >> (64 - RANDOM_BITS);
     } while (token < 2);
     return token;
 }

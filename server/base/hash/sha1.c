@@ -1,4 +1,4 @@
-#include "server/base/sha1.h"
+#include "server/base/hash/sha1.h"
 
 enum { BLOCK = 64, LENGTH_AT = 56, ROUNDS = 80 };
 

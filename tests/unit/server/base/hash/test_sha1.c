@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "server/base/sha1.h"
+#include "server/base/hash/sha1.h"
 
 static void examples(void **state)
 {
