@@ -11,6 +11,11 @@
 
 enum { SPARED_MAX = 3 };
 
+static bool is_other(uint32_t member)
+{
+    return member != NO_MEMBER && member != SELF;
+}
+
 /* ---- packets ---------------------------------------------------------- */
 
 static void send_one(struct membership *m, const struct message *message, uint32_t about,
@@ -31,9 +36,8 @@ static void send_one(struct membership *m, const struct message *message, uint32
  * record is not needed. */
 static uint32_t to_be_told(const struct membership *m, uint32_t member)
 {
-    return member != NO_MEMBER && member != SELF && roster_at(m->roster, member)->record.state != MEMBER_ALIVE
-               ? member
-               : NO_MEMBER;
+    return is_other(member) && roster_at(m->roster, member)->record.state != MEMBER_ALIVE ? member
+                                                                                          : NO_MEMBER;
 }
 
 static int64_t cluster_time(const struct membership *m, int64_t now)
@@ -56,7 +60,7 @@ struct ping_report membership_ping(struct membership *m, const struct node_id *i
     int64_t now = member_now(m);
     struct roster_member *r;
 
-    if (member == NO_MEMBER || member == SELF)
+    if (!is_other(member))
         return (struct ping_report){0};
     r = roster_at(m->roster, member);
     ping(m, member, id, &r->record.address, pings_next(&r->pings, now, m->options.probe_period_us));
@@ -130,11 +134,9 @@ static int64_t next_turn(const struct membership *m, int64_t now)
  * limits. */
 static int64_t answer_span(const struct membership *m)
 {
-    int64_t us = 4 * (m->rtt_us + 4 * m->rtt_deviation_us), most = m->options.probe_period_us / 2;
+    int64_t us = 4 * (m->rtt_us + 4 * m->rtt_deviation_us), least = m->options.answer_min_us;
 
-    if (us < m->options.answer_min_us)
-        us = m->options.answer_min_us;
-    return us < most ? us : most;
+    return sooner(us > least ? us : least, m->options.probe_period_us / 2);
 }
 
 /* Begins the next round: sends a probe, and sets until when the answer counts. */
@@ -271,20 +273,19 @@ void probe_slept(struct membership *m, int64_t now)
 
 int64_t probe_next_us(const struct membership *m)
 {
-    int64_t at = m->probe_us;
+    const struct probe *p = &m->probe;
+    int64_t at = sooner(m->probe_us, m->relay_us);
 
-    if (m->probe.active && !m->probe.asked && m->probe.answer_until_us < at)
-        at = m->probe.answer_until_us;
-    if (m->probe.active && m->probe.until_us < at)
-        at = m->probe.until_us;
-    return m->relay_us < at ? m->relay_us : at;
+    if (p->active && !p->asked)
+        at = sooner(at, p->answer_until_us);
+    return p->active ? sooner(at, p->until_us) : at;
 }
 
 /* ---- messages --------------------------------------------------------- */
 
 static void note_vitals(struct membership *m, uint32_t member, const struct vitals *vitals)
 {
-    if (member != NO_MEMBER && member != SELF)
+    if (is_other(member))
         roster_at(m->roster, member)->vitals = *vitals;
     if (vitals->epoch > m->epoch_heard)
         m->epoch_heard = vitals->epoch;
@@ -424,12 +425,16 @@ static void gone(struct membership *m, uint32_t member, bool mine)
         ask_helpers(m);
 }
 
+/* A node that lives must object within hard_min_us. Gossip could take that long, so a ping tells it. */
 void probe_refused(struct membership *m, const struct node_id *id)
 {
     uint32_t member = roster_find(m->roster, id);
+    bool was_alive = is_other(member) && roster_at(m->roster, member)->record.state == MEMBER_ALIVE;
 
-    if (member != NO_MEMBER && member != SELF)
+    if (is_other(member))
         gone(m, member, is_current(m) && m->probe.member == member);
+    if (was_alive)
+        ping(m, member, id, &roster_at(m->roster, member)->record.address, next_seq(m));
 }
 
 static void note_closed_port(struct membership *m, const struct address *whom)
@@ -461,8 +466,7 @@ void probe_unreachable(struct membership *m, const struct address *whom)
         uint32_t member = roster_find(m->roster, &m->relays[i].target);
         if (!address_equals(whom, &m->relays[i].target_address))
             continue;
-        if (member != NO_MEMBER && member != SELF &&
-            address_equals(whom, &roster_at(m->roster, member)->record.address))
+        if (is_other(member) && address_equals(whom, &roster_at(m->roster, member)->record.address))
             gone(m, member, false);
         return;
     }
@@ -477,7 +481,7 @@ void probe_strange(struct membership *m, const struct message *stranger)
     for (size_t i = 0; i < m->relay_count; i++)
         if (m->relays[i].seq == stranger->seq && node_id_equals(&m->relays[i].target, &stranger->target)) {
             uint32_t member = roster_find(m->roster, &stranger->target);
-            if (member != NO_MEMBER && member != SELF)
+            if (is_other(member))
                 gone(m, member, false);
             return;
         }

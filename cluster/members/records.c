@@ -52,10 +52,8 @@ static void suspicion_time(struct membership *m, struct suspicion *s)
     int64_t span = suspicion_span_us(least, least * o->suspicion_max_mult, s->by.count - 1U, s->wanted);
     int64_t hard = 3 * (m->rtt_us + 4 * m->rtt_deviation_us);
 
-    if (is_hard(m, &s->by)) {
-        hard = hard > o->hard_min_us ? hard : o->hard_min_us;
-        span = span < hard ? span : hard;
-    }
+    if (is_hard(m, &s->by))
+        span = sooner(span, hard > o->hard_min_us ? hard : o->hard_min_us);
     s->until_us = s->since_us + span;
     m->suspicion_us = sooner(m->suspicion_us, s->until_us);
 }

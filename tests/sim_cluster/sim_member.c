@@ -130,6 +130,33 @@ static bool loss_is_no_death(uint64_t seed)
            quiet(seed, 30, 0.10, 600 * INT64_C(1) * SECOND, true);
 }
 
+/* A firewall or a proxy resets all data links to a healthy node, again and again. */
+static bool resets(uint64_t seed, unsigned nodes)
+{
+    struct members *c = usual(nodes, seed);
+    struct node_id id = world_id(c->world, 0);
+
+    members_start_acquainted(c);
+    members_run(c, 2 * SECOND);
+    for (unsigned i = 0; i < 500; i++) {
+        members_run(c, (int64_t)(world_random(c->world) % (300 * MS)));
+        for (unsigned j = 1; j < nodes; j++)
+            membership_link_refused(c->nodes[j], &id);
+    }
+    members_run(c, SECOND);
+    figure("%u nodes, 500 resets: %llu suspicions, %llu declared dead", nodes,
+           (unsigned long long)c->events[MEMBER_SUSPECTED], (unsigned long long)c->events[MEMBER_FAILED]);
+    members_check(c);
+    EXPECT(c->events[MEMBER_SUSPECTED] > 0 && c->events[MEMBER_FAILED] == 0);
+    members_free(&c);
+    return true;
+}
+
+static bool reset_is_no_death(uint64_t seed)
+{
+    return resets(seed, 2) && resets(seed, 3) && resets(seed, 5) && resets(seed, 16) && resets(seed, 100);
+}
+
 static bool loss_is_no_death_long(uint64_t seed)
 {
     return quiet(seed, 100, 0.01, 3600 * INT64_C(1) * SECOND, true) &&
@@ -782,6 +809,7 @@ const struct story member_stories[] = {
     {"machine-dies-1000", machine_dies_1000, true, "also among 1000"},
     {"loss", loss_is_no_death, false, "lost datagrams kill nobody"},
     {"loss-100", loss_is_no_death_long, true, "not among 100 in an hour"},
+    {"resets", reset_is_no_death, false, "nor do data links that are reset"},
     {"stalls", stalled_nodes_accuse_nobody, false, "nodes that hang do not bury the others"},
     {"stalls-128", stalled_nodes_accuse_nobody_long, true, "as in Lifeguard's experiment"},
     {"one-way", one_way_cuts, false, "a link that is cut one way kills nobody"},
