@@ -109,6 +109,7 @@ class Deleters(Workload):
         w.calm_down()
         sleep(steps.AFTERMATH / 2)
         if fault == "crash" and not within(steps.READY, self.any_node_may_vanish):
+            w.say("  crash: skipped, because the voters could not spare every node")
             return
         ranges = self.nodes.holders(self.nodes.serving()[0])
         if len(self.nodes.serving()) < 3 or not ranges:
