@@ -43,7 +43,7 @@ struct transaction {
     uint32_t len;
     size_t bytes, blobs; /* used memory, and the part of it that is in blobs */
     bool is_aborted;     /* a request could not be queued, so EXEC will fail */
-    bool lacks_answer;   /* during EXEC: a node has not answered a request for all nodes */
+    bool lacks_answer;   /* a node has not answered a request for all nodes. EXEC clears it first */
     int db;              /* of the next request that is queued */
     struct watch_list watched;
     struct expected *expected;

@@ -81,9 +81,9 @@ bool control_has_new_suspect(const struct control *control, int64_t within_ms);
 
 /* Reports what the data links know about another node: control_vouch() that it has replied, and
  * control_link_refused() that its port is closed; see member.h. Such reports are dropped if too many of
- * them wait. */
+ * them wait. A repeated refusal causes no new suspicion, because a node that lives would object for ever. */
 void control_vouch(struct control *control, const struct node_id *id);
-void control_link_refused(struct control *control, const struct node_id *id);
+void control_link_refused(struct control *control, const struct node_id *id, bool is_repeated);
 /* Returns true if the last such report was about this node, and came within this time. */
 bool control_saw_refusal(struct control *control, const struct node_id *id, int64_t within_ms);
 /* Returns true if the node is a member and is not suspect, so it answers probes. */

@@ -182,9 +182,10 @@ void control_vouch(struct control *c, const struct node_id *id)
     mailbox_put(c, &(struct notice){.kind = NOTICE_VOUCH, .id = *id, .replied_ns = clock_ticks_ns()});
 }
 
-void control_link_refused(struct control *c, const struct node_id *id)
+void control_link_refused(struct control *c, const struct node_id *id, bool is_repeated)
 {
-    mailbox_put(c, &(struct notice){.kind = NOTICE_LINK_REFUSED, .id = *id});
+    if (!is_repeated)
+        mailbox_put(c, &(struct notice){.kind = NOTICE_LINK_REFUSED, .id = *id});
     LOCKED(&c->lock);
     c->refused = *id;
     c->refused_ms = clock_ticks_ms();

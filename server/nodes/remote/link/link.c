@@ -93,7 +93,7 @@ void link_fail(struct link *l, const char *why)
                       NODE_ID_TEXT, name, w->index, l->calls != NULL ? "some" : "none", why, l->endpoint);
     }
     if (was_reset || port_was_closed)
-        control_link_refused(w->server->control, &l->node);
+        control_link_refused(w->server->control, &l->node, port_was_closed && l->port_was_closed);
     link_take_down(l);
     l->was_reset = was_reset;
     l->port_was_closed = port_was_closed;
