@@ -8,6 +8,10 @@ SETUP = {**saved.SETUP, "nodes": 4}
 
 
 def play(s):
+    def is_replaced():
+        s.nodes.ask(1, "SET", lost, "new", "NX")  # may still be executed after this client has timed out
+        return s.nodes.ask(1, "GET", lost) == "new"
+
     saved.store_keys(s)
     lost, late = s.key_of(3), s.key_of(4)
     s.store(1, [lost, late], "saved")
@@ -15,7 +19,7 @@ def play(s):
     os.remove(os.path.join(s.nodes.folder, "items.3"))
     for k in 1, 2, 3:
         s.start(k)
-    s.until(lambda: s.nodes.ask(1, "SET", lost, "new", "NX") == "OK", 10, look=0.1)
+    s.until(is_replaced, 10, look=0.1)
     sleep(3)
     saved.start(s, 4)
     assert s.read(1, [lost, late]) == ["new", "saved"]
