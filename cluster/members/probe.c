@@ -425,7 +425,7 @@ static void gone(struct membership *m, uint32_t member, bool mine)
         ask_helpers(m);
 }
 
-/* A node that lives must object within hard_min_us. Gossip could take that long, so a ping tells it. */
+/* A healthy node must object within hard_min_us. Gossip may be too slow, so a ping carries the suspicion. */
 void probe_refused(struct membership *m, const struct node_id *id)
 {
     uint32_t member = roster_find(m->roster, id);
