@@ -81,8 +81,7 @@ static void object_freq(struct exec *x, struct request *rq)
 }
 
 /* Corral does not store the time of the last use, because it would need more memory for each item than
- * everything else that the policies store. The reply is always 0. So a tool that removes unused keys never
- * removes a key that is in use. */
+ * everything else that the policies store. Tools know this refusal from the LFU policies of Redis. */
 static void object_idletime(struct exec *x, struct request *rq)
 {
     struct store_edit edit;
@@ -95,7 +94,7 @@ static void object_idletime(struct exec *x, struct request *rq)
                     "ERR An LFU maxmemory policy is selected, idle time not tracked. Please note that when "
                     "switching between policies at runtime LRU and LFU data will take some time to adjust.");
     else
-        reply_integer(x, 0);
+        reply_error(x, "ERR idle time not tracked: Corral does not store when a key was last used");
 }
 
 static void object_refcount(struct exec *x, struct request *rq)
@@ -122,7 +121,7 @@ static const char *const object_help[] = {
     "FREQ <key>",
     "    Returns how often the key was used lately. It needs an lfu policy.",
     "IDLETIME <key>",
-    "    Always returns 0, because Corral does not store the time of the last use.",
+    "    Returns an error, because Corral does not store the time of the last use.",
     "REFCOUNT <key>",
     "    Always returns 1.",
     NULL,
