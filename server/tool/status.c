@@ -386,6 +386,12 @@ static struct health_verdict ask_health(struct node *node, struct status_replies
     return verdict;
 }
 
+/* Without --check, a cluster that is only degraded still counts as a success, because it serves keys. */
+static int plain_exit_code(const struct status_replies *r)
+{
+    return r->info == NULL || health_is_down(r->info);
+}
+
 /* Returns the exit code. */
 static int show_verdict(struct node *node, struct status_replies *r, const struct args *args)
 {
@@ -399,18 +405,20 @@ static int show_verdict(struct node *node, struct status_replies *r, const struc
         escape_print(stdout, slice_of(verdict.reason), false);
         putchar('\n');
     }
-    return args->status_check.is_set ? (int)verdict.state : r->info == NULL;
+    return args->status_check.is_set ? (int)verdict.state : plain_exit_code(r);
 }
 
 int do_status(struct node *node, const struct args *args)
 {
     struct status_replies replies = {0};
-    int code = 0;
+    int code;
 
-    if (args->status_check.is_set || args->status_json.is_set)
+    if (args->status_check.is_set || args->status_json.is_set) {
         code = show_verdict(node, &replies, args);
-    else
+    } else {
         show_text(node, &replies);
+        code = plain_exit_code(&replies);
+    }
     freeReplyObject(replies.nodes);
     freeReplyObject(replies.names);
     freeReplyObject(replies.info);

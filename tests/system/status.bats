@@ -112,14 +112,16 @@ start_with_sessions()
     run -1 corral status --check
     [[ $output == DEGRADED:*"127.0.0.1:${PORTS[2]} is down" ]]
     not status_has DOWN
+    run -0 corral status
     eventually grep "event=member_failed .* endpoint=127.0.0.1:${PORTS[2]}$" "${LOGS[0]}"
     eventually eval 'corral voters | grep -E " 127.0.0.1:${PORTS[2]} +absent$"'
 
     kill -KILL "${PIDS[1]}"
     eventually status_has '^cluster +DEGRADED: .* 1 node is up, and no slots are served$'
     eventually status_has '^unserved +16384 slots wait for a majority of the voters, for as long as it takes$'
-    run -0 corral status
+    run -1 corral status
     [[ ${lines[0]} == 'cluster   DOWN: '* ]]
+    run -1 corral status --json
     run -2 corral status --check
     eventually json_has 's["state"] == s["cluster"]["nodes"][0]["state"] == "down" and s["cluster"]["nodes"][0]["slots"] == 0'
     eventually grep 'warning event=placement .* slots_here=0 ' "${LOGS[0]}"
