@@ -11,6 +11,9 @@
 
 enum { ADVICE_KINDS = 32, ADVICE_GLOB_MAX = 100, ADVICE_TEXT_MAX = 480 };
 
+/* In the reply to NODES, this begins each line that may name keys. Pages without a login leave these out. */
+#define ADVICE_NAMES_KEYS "! herds: "
+
 struct advice_cause {
     enum advice_reason {
         ADVICE_OLD_VALUES,
@@ -36,7 +39,6 @@ struct advice {
         char rule[ADVICE_GLOB_MAX]; /* the pattern of their rule */
         struct advice_cause cause;
         uint64_t values; /* or herds or readers, depending on the reason */
-        bool is_key;     /* the name has no prefix, so `glob` shows the name of a single key */
         uint64_t last_event;
         bool has_rule; /* when these events happened */
         bool logged;

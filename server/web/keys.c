@@ -164,20 +164,33 @@ static void add_slow(struct out *json, const redisReply *slow)
     add(json, "]");
 }
 
-/* INFO returns a line for each prefix, which contains only printable text. */
-static void add_prefixes(struct out *json, const redisReply *info)
+/* Writes an array of the lines of INFO that begin with `start`, which includes the CR LF before them. They
+ * contain only printable text. */
+static void add_info_lines(struct out *json, const redisReply *info, const char *start)
 {
     bool some = false;
 
-    add(json, "\"prefixes\":[");
-    for (const char *at = info->type == REDIS_REPLY_ERROR ? NULL : strstr(info->str, "\r\nprefix");
-         at != NULL; at = strstr(at, "\r\nprefix")) {
+    add(json, "[");
+    for (const char *at = info->type == REDIS_REPLY_ERROR ? NULL : strstr(info->str, start); at != NULL;
+         at = strstr(at, start)) {
         at += 2;
         add(json, some ? "," : "");
         add_text(json, at, strcspn(at, "\r"));
         some = true;
     }
     add(json, "]");
+}
+
+static void add_prefixes(struct out *json, const redisReply *info)
+{
+    add(json, "\"prefixes\":");
+    add_info_lines(json, info, "\r\nprefix");
+}
+
+static void add_herds(struct out *json, const redisReply *info)
+{
+    add(json, "\"herds\":");
+    add_info_lines(json, info, "\r\nherd_advice");
 }
 
 /* CLIENT LIST returns a line for each client, which contains only printable text. */
@@ -218,11 +231,9 @@ static enum keys_answer ask(redisContext *node, struct out *json)
         const char *command;
         void (*add)(struct out *json, const redisReply *reply);
         bool needed; /* users without the right to one of the others see the rest */
-    } parts[] = {{"HOTKEYS GET", add_hot, true},
-                 {"SLOWLOG GET 10", add_slow, true},
-                 {"INFO prefixes", add_prefixes, false},
-                 {"CLIENT LIST", add_clients, false},
-                 {"CORRAL WHY", add_misses, false}};
+    } parts[] = {{"HOTKEYS GET", add_hot, true},         {"SLOWLOG GET 10", add_slow, true},
+                 {"INFO prefixes", add_prefixes, false}, {"INFO herd", add_herds, false},
+                 {"CLIENT LIST", add_clients, false},    {"CORRAL WHY", add_misses, false}};
 
     for (size_t i = 0; i < sizeof parts / sizeof *parts; i++) {
         redisReply *reply = redisCommand(node, parts[i].command);

@@ -243,16 +243,40 @@ static void commands(struct server *server, struct out *to)
     stats_free(&all);
 }
 
+/* A script chooses the first word of its errors, and may take it from a key or a value. This page needs no
+ * login, so it names only the server's own codes. */
+static bool is_own_code(const char *code)
+{
+    static const char *const codes[] = {"BUSY",       "BUSYGROUP", "BUSYKEY",    "CLUSTERDOWN", "CROSSSLOT",
+                                        "DENIED",     "ERR",       "EXECABORT",  "INVALIDOBJ",  "MISCONF",
+                                        "MOVED",      "NOAUTH",    "NOGROUP",    "NOPERM",      "NOPROTO",
+                                        "NOREPLICAS", "NOSCRIPT",  "NOTBUSY",    "OOM",         "ORIGIN",
+                                        "TRYAGAIN",   "UNBLOCKED", "UNKILLABLE", "WRONGPASS",   "WRONGTYPE"};
+
+    for (size_t i = 0; i < sizeof codes / sizeof *codes; i++) {
+        if (strcmp(codes[i], code) == 0)
+            return true;
+    }
+    return false;
+}
+
 static void errors(struct server *server, struct out *to)
 {
     struct error_stats *e = &server->errors;
-    char text[LABEL_MAX];
+    uint64_t others = 0;
 
-    head(to, "errors_total", "counter", "Errors that redis clients got, by code.");
+    head(to, "errors_total", "counter",
+         "Errors that redis clients got, by code. Codes that only scripts use count as other.");
     LOCKED(&e->lock);
-    for (unsigned i = 0; i < e->len; i++)
-        say(to, "corral_errors_total{code=\"%s\"} %llu\n", label(e->rows[i].code, text),
-            (unsigned long long)e->rows[i].count);
+    for (unsigned i = 0; i < e->len; i++) {
+        if (is_own_code(e->rows[i].code))
+            say(to, "corral_errors_total{code=\"%s\"} %llu\n", e->rows[i].code,
+                (unsigned long long)e->rows[i].count);
+        else
+            others += e->rows[i].count;
+    }
+    if (others > 0)
+        say(to, "corral_errors_total{code=\"other\"} %llu\n", (unsigned long long)others);
 }
 
 static void counters(const struct counters *c, struct out *to)
@@ -357,7 +381,7 @@ static void herds(struct server *server, const struct counters *c, struct out *t
     const char *pattern;
     size_t n = herd_stats(server, c, stats);
     struct advice_kind kind;
-    char text[LABEL_MAX];
+    uint64_t old_values = 0;
 
     for (size_t i = 0; i < n; i++) {
         if (strcmp(stats[i].name, "herd_parked_now") == 0)
@@ -369,15 +393,12 @@ static void herds(struct server *server, const struct counters *c, struct out *t
     n = herd_rule_stats(server, 0, &pattern, stats);
     for (size_t k = 0; k < n; k++)
         herd_rows(server, k, stats[k].name, to);
-    head(to, "herd_old_values_total", "counter",
-         "Values that were loaded before a delete of their key and stored after it. If the keys are copies, "
-         "give their pattern to corral protect.");
-    for (unsigned i = 0; advice_get(server, i, &kind); i++) {
-        /* This page shows no names of keys. */
-        if (kind.values > 0 && kind.cause.reason == ADVICE_OLD_VALUES && !kind.is_key)
-            say(to, "corral_herd_old_values_total{keys=\"%s\"} %llu\n", label(kind.glob, text),
-                (unsigned long long)kind.values);
-    }
+    for (unsigned i = 0; advice_get(server, i, &kind); i++)
+        old_values += kind.cause.reason == ADVICE_OLD_VALUES ? kind.values : 0;
+    counter(to, "herd_old_values_total",
+            "Values of keys without a rule that were loaded before a delete and stored after it. "
+            "corral status names the keys.",
+            (double)old_values);
 }
 
 /* Prints one value for all origins, or for all limits of max-age. */

@@ -12,6 +12,7 @@
 #include "server/core/hooks.h"
 #include "server/core/protection.h"
 #include "server/core/state.h"
+#include "server/herd/advice.h"
 #include "server/nodes/control/control.h"
 #include "server/net/listener.h"
 #include "server/web/http_library.h"
@@ -136,8 +137,23 @@ static enum MHD_Result answer_keys(struct server *server, struct MHD_Connection 
     return result;
 }
 
-/* Writes the texts of NODES or NODES HISTORY, with an empty line behind each. They name no keys, like
- * /metrics. */
+/* Appends the text of one node, but replaces the lines that name keys with one that does not. */
+static void append_without_keys(struct out *to, const char *text)
+{
+    static const char hint[] = "\n! some keys need a rule of herd-protect, or other settings in their rule: "
+                               "corral status names them";
+    const char *line;
+
+    for (bool is_first = true; (line = strstr(text, "\n" ADVICE_NAMES_KEYS)) != NULL; is_first = false) {
+        out_append(to, text, (size_t)(line - text));
+        if (is_first)
+            out_append(to, hint, strlen(hint));
+        text = strchrnul(line + 1, '\n');
+    }
+    out_append(to, text, strlen(text));
+}
+
+/* Writes the texts of NODES or NODES HISTORY, with an empty line behind each. */
 static enum MHD_Result answer_nodes(struct server *server, struct MHD_Connection *to, const char *command)
 {
     const struct sockaddr *from =
@@ -148,7 +164,7 @@ static enum MHD_Result answer_nodes(struct server *server, struct MHD_Connection
     enum MHD_Result result;
 
     for (size_t i = 0; nodes != NULL && i < nodes->elements; i++) {
-        out_append(&text, nodes->element[i]->str, nodes->element[i]->len);
+        append_without_keys(&text, nodes->element[i]->str);
         out_append(&text, "\n\n", 2);
     }
     result = text.len == 0 || text.failed

@@ -35,7 +35,7 @@ scene()
     scene nothing_is_lost "$PORT" "$MC_PORT"
     cli INFO herd | grep -q "^herd_advice0:values of job:\* that were .*: [1-9][0-9]*\. If these are copies: corral protect 'job:\*'"
     corral status | grep -q "^herds .*: corral protect 'job:\*'$"
-    curl -s "http://127.0.0.1:$HTTP/metrics" | grep -q '^corral_herd_old_values_total{keys="job:\*"} [1-9]'
+    curl -s "http://127.0.0.1:$HTTP/metrics" | grep -q '^corral_herd_old_values_total [1-9]'
     eventually grep -q "event=herd_advice .*corral protect 'job:\*'" "$LOG"
     corral protect 'job:*'
     not eval 'cli INFO herd | grep herd_advice'
@@ -46,25 +46,33 @@ scene()
     start_node --http-port "$HTTP"
     scene herd_behind_a_proxy "$PORT" "$MC_PORT"
     corral status | grep -q "^herds  *readers of page:\* cannot wait, .* corral protect 'page:\*'$"
-    curl -s "http://127.0.0.1:$HTTP/nodes" | grep -q 'readers of page:\* cannot wait'
+    curl -s "http://127.0.0.1:$HTTP/nodes" | grep -q '^! some keys need a rule of herd-protect'
+    curl -s "http://127.0.0.1:$HTTP/keys" | grep -q '"herds":."herd_advice0:readers of page:\* cannot wait'
     is OK cli CONFIG SET herd-protect 'page:*'
     not eval 'cli INFO herd | grep herd_advice'
 }
 
-@test "pages that need no password do not name a key for which a rule would help" {
+@test "pages that need no password show nothing that the node has learned from keys or values" {
     HTTP=$(free_port)
     start_node --http-port "$HTTP"
-    load() { cli GET secretname && "$@" && cli SET secretname 1 && cli DEL secretname; }
+    load() { cli GET "$1" && "${@:2}" && cli SET "$1" 1 && cli DEL "$1"; }
     advised() {
-        load true >/dev/null # so the node learns that clients load this key
-        load cli DEL secretname >/dev/null
-        cli INFO herd | grep -q '^herd_advice0:values of secretname '
+        load "$1" true >/dev/null # so the node learns that clients load this key
+        load "$1" cli DEL "$1" >/dev/null
+        cli INFO herd | grep -qF ":values of $2 "
     }
-    eventually advised
-    curl -s "http://127.0.0.1:$HTTP/metrics" >"$BATS_TEST_TMPDIR/pages"
-    curl -s "http://127.0.0.1:$HTTP/nodes" >>"$BATS_TEST_TMPDIR/pages"
-    grep -q 'state=ok' "$BATS_TEST_TMPDIR/pages"
-    not grep secretname "$BATS_TEST_TMPDIR/pages"
+    eventually advised secretname secretname
+    eventually advised profile:secret@example.org 'profile:secret@example.*'
+    eventually advised SECRET:1 'SECRET:*'
+    cli SET token SECRET
+    cli EVAL "return {err = redis.call('GET', KEYS[1]) .. ' is in use'}" 1 token | grep '^SECRET is in use'
+    cli GET
+    curl -s "http://127.0.0.1:$HTTP/"{,metrics,nodes,history} >"$BATS_TEST_TMPDIR/pages"
+    not grep -i -e secretname -e secret@ -e '["= ]SECRET[:"]' "$BATS_TEST_TMPDIR/pages"
+    is 2 grep -c '^! some keys need a rule' "$BATS_TEST_TMPDIR/pages"
+    grep -x 'corral_errors_total{code="other"} 1' "$BATS_TEST_TMPDIR/pages"
+    grep -x 'corral_errors_total{code="ERR"} 1' "$BATS_TEST_TMPDIR/pages"
+    cli NODES | grep -F 'values of profile:secret@example.* '
 }
 
 @test "a value is refused if its key, prefix or tag was invalidated while a client was loading it" {

@@ -229,8 +229,9 @@ static void say_advice(struct exec *x, const struct cluster_voters *voters, stru
         if (about_copies[0] != '\0')
             say(text, "\n! %s", about_copies);
     for (unsigned i = 0; advice_get(x->server, i, &kind); i++)
-        if (kind.values > 0 && !kind.is_key) /* the status page shows this without a password */
-            say(text, "\n! %s", advice_text(&kind, about_herds));
+        if (kind.values > 0)
+            say(text, "\n%s%s", kind.cause.reason == ADVICE_TIMEOUTS ? "! " : ADVICE_NAMES_KEYS,
+                advice_text(&kind, about_herds));
 }
 
 static void say_history(struct exec *x, struct out *text)
