@@ -116,7 +116,7 @@ static bool store_item(struct reader *me, struct wire_item *item, bool was_kept)
         return true;
     }
     r->kept_lost += !was_kept && store_is_unevictable(server->store, item->db, item->key, item->timed);
-    losses_add_key(control_losses(server), item->db, item->key);
+    losses_add_item(control_losses(server), item->db, item->key, item->timed);
     wire_item_note_lost(server->store, item, status, me->worker->now, &me->worker->log);
     return false;
 }

@@ -118,6 +118,14 @@ class Plan:
     def keeps(self, key):
         return any(key.startswith(word[:-1]) for word in self.options.get("keep", "").split())
 
+    def spares_keys(self):
+        """Returns true if the policy leaves some keys or all of them alone, whatever their names."""
+        return not self.options.get("maxmemory-policy", "allkeys-").startswith("allkeys-")
+
+    def may_spare(self, key):
+        """Returns true if a read of this key must fail while its node cannot be reached."""
+        return self.keeps(key) or self.spares_keys()
+
     def may_evict(self, key):
         return self.is_full and not self.keeps(key) and self.options.get("maxmemory-policy") != "noeviction"
 
@@ -142,8 +150,8 @@ class Plan:
             self.steps.append(self.steps[-1]._replace(number=len(self.steps) + 1, kind="lone_fault", seed=rng.random()))
 
     def delays_cache(self):
-        """Returns true if a failed node may hold up requests for the cache keys of other nodes (README.md)."""
-        return self.options.get("standby") == "yes" or "cluster-calls-max" in self.options
+        """Returns true if a failed node may hold up requests for keys that `keep` does not name (README.md)."""
+        return self.options.get("standby") == "yes" or "cluster-calls-max" in self.options or self.spares_keys()
 
     def sizes_of(self, k):
         return {**self.sizes.get(k, {}), **({"weight": 0} if k == self.arbiter else {})}

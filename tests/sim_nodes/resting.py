@@ -73,4 +73,4 @@ class Resting(Callers):
         crashes = over(w.covered_crashes)
         lately = 0 if self.plan.keeps("resting:") else resting_history.LATELY
         return (history.check(self.history) + resting_history.check(self.history, upsets, over(w.outages), crashes, lately) +
-                value_history.false_misses(o for o in self.history if self.plan.keeps(o.key)))
+                value_history.false_misses(o for o in self.history if self.plan.may_spare(o.key)))

@@ -101,7 +101,7 @@ class Values(Workload):
 
     def violations(self, upsets):
         return (history.check(self.history) + value_history.lost(self.history, upsets) +
-                value_history.false_misses(o for o in self.history if self.weather.plan.keeps(o.key)) +
+                value_history.false_misses(o for o in self.history if self.weather.plan.may_spare(o.key)) +
                 value_history.needless_errors(self.failed, self.weather.faulty, self.weather.plan.is_full) +
                 value_history.slow(self.history, self.weather.delays))
 

@@ -12,12 +12,18 @@
 #include "server/command/refuse.h"
 #include "server/journal/core/journal.h"
 #include "server/push/park.h"
+#include "server/store/eviction/moved.h"
 
 /* ---- which requests are concerned ---- */
 
 static bool is_kept(const struct exec *x, struct slice name)
 {
     return store_keeps(x->store, x->db, name);
+}
+
+static bool may_be_unevictable(const struct exec *x, struct slice name)
+{
+    return store_may_be_unevictable(x->store, x->db, name);
 }
 
 static bool names_key(const struct exec *x, const struct command *command, const struct request *rq,
@@ -36,6 +42,12 @@ static bool names_key(const struct exec *x, const struct command *command, const
 bool request_names_kept_key(const struct exec *x, const struct command *command, const struct request *rq)
 {
     return names_key(x, command, rq, is_kept);
+}
+
+bool request_names_unevictable_key(const struct exec *x, const struct command *command,
+                                   const struct request *rq)
+{
+    return names_key(x, command, rq, may_be_unevictable);
 }
 
 /* Scripts, flushes and drops of groups also use keys that they do not name. */

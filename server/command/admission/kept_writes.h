@@ -15,7 +15,10 @@
 
 /* Returns true if one of the keys of the request is kept. */
 bool request_names_kept_key(const struct exec *x, const struct command *command, const struct request *rq);
-/* The same for the requests in the queue of a transaction. A script always counts. */
+/* Returns true if one of them may be unevictable (store/eviction/moved.h), which includes kept keys. */
+bool request_names_unevictable_key(const struct exec *x, const struct command *command,
+                                   const struct request *rq);
+/* Returns true if a request in the queue of a transaction names a kept key. A script always counts. */
 bool transaction_may_use_kept_key(struct exec *x);
 
 /* For the mode SERVER_PAUSED. Returns false if the request has to wait, because `corral backup` needs a

@@ -182,34 +182,32 @@ static bool has_poor_path(const struct exec *x, uint16_t source)
  * not hold up the cache. */
 static bool is_donor_overdue(struct exec *x, const struct key *key, uint16_t source, bool reads)
 {
-    bool is_kept = store_keeps(x->store, key->db, key_slice(key));
+    bool may_miss = !store_may_be_unevictable(x->store, key->db, key_slice(key));
     instant began = wait_budget_began(x);
     span hold = {option_live(x->options, cluster_hold_ms)};
     int64_t absent_ms;
 
     if (source != SOURCE_AWAITED && !is_unreachable(x->worker, source))
-        return reads && !is_kept && has_poor_path(x, source) && !wait_budget_allows(x, began, hold);
-    if (reads && !is_kept && !wait_budget_allows(x, began, hold))
+        return reads && may_miss && has_poor_path(x, source) && !wait_budget_allows(x, began, hold);
+    if (reads && may_miss && !wait_budget_allows(x, began, hold))
         return true;
     if (source != SOURCE_AWAITED)
         return wait_budget_is_spent(x);
     absent_ms = clock_ticks_ms() - x->server->handover->awaited_ms[granule_of_key(x->worker, key)];
     return absent_ms >= (int64_t)x->server->options.cluster_lease_ms * 3 / 2 &&
-           (!is_kept ||
+           (may_miss ||
             !wait_budget_allows(x, began, (span){option_live(x->options, cluster_forward_timeout)}));
 }
 
-/* A write that has timed out gives up the old value, unless that may be an unevictable item. Only the source
- * knows whether the item has a TTL. No request goes on without a kept key, not even a read. */
+/* A write that has timed out gives up the old value. But no request goes on without an item that may be
+ * unevictable, not even a read. Only the source knows whether the item has a TTL. */
 static enum handover_key stop_waiting(struct exec *x, const struct key *key, uint64_t id, bool reads,
                                       bool is_late)
 {
     struct handover *h = x->server->handover;
     unsigned granule = granule_of_key(x->worker, key);
 
-    if (store_keeps(x->store, key->db, key_slice(key)))
-        return HANDOVER_LATE;
-    if (is_late && !reads && store_is_unevictable(x->store, key->db, key_slice(key), false))
+    if (store_may_be_unevictable(x->store, key->db, key_slice(key)))
         return HANDOVER_LATE;
     if (!is_late || !reads)
         give_up(x->worker, key, id);

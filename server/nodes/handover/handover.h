@@ -59,7 +59,7 @@ enum handover_key {
     HANDOVER_NO_ROOM      /* the item stays at the previous node */
 };
 /* Like handover_ready(), but for one key. Set `reads` for a plain read, such as GET. If it has waited in
- * vain, it misses the key, which may still arrive. A kept key is HANDOVER_LATE instead. */
+ * vain, it misses the key, which may still arrive. An unevictable key is HANDOVER_LATE instead. */
 enum handover_key handover_look_for(struct exec *x, struct slice name, bool reads);
 /* Call it for a write that must wait for its key, but not for long if the donor is silent. Returns
  * HANDOVER_UNREACHABLE after cluster-hold-ms. After a long outage, it gives up the old value instead. */

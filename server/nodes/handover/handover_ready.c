@@ -129,7 +129,7 @@ static enum handover_key look_for_queued(struct exec *x, const struct command *e
 static bool only_times_out(const struct exec *x, const struct command *c, const struct request *rq)
 {
     return (c->flags & CMD_BLOCKING) && session_waits_no_more(x->session) &&
-           ((wait_is_wanted(c, rq) && c->writes != WRITES_TIME) || !request_names_kept_key(x, c, rq));
+           ((wait_is_wanted(c, rq) && c->writes != WRITES_TIME) || !request_names_unevictable_key(x, c, rq));
 }
 
 /* Many memcached clients give up a server after half a second (remote/ask/outage.h). But they may not notice
@@ -138,7 +138,7 @@ static bool is_impatient_write(struct exec *x, const struct command *c, const st
 {
     return x->session->dialect == DIALECT_MEMCACHE && (command_flags(c, rq) & CMD_WRITE) &&
            !(x->session->binary ? binary_is_quiet(rq) : memcache_noreply(rq)) && c->asks == ASK_BY_KEYS &&
-           keys_count(command_keys(c, rq)) == 1 && !request_names_kept_key(x, c, rq);
+           keys_count(command_keys(c, rq)) == 1 && !request_names_unevictable_key(x, c, rq);
 }
 
 static enum handover_key look_for_request(struct exec *x, const struct command *c, const struct request *rq)

@@ -103,7 +103,7 @@ void take_store_unpacked(struct worker *w, struct unpacked *p)
     wire_item_age(&p->wire_item, since(w->now, p->now));
     if (!valid) {
         counter_add(&w->counters, handover_lost, 1);
-        losses_add_key(control_losses(w->server), p->wire_item.db, p->wire_item.key);
+        losses_add_item(control_losses(w->server), p->wire_item.db, p->wire_item.key, p->wire_item.timed);
         wire_item_note_lost(w->server->store, &p->wire_item, p->status, w->now, &w->log);
     }
     pulls_end(w->server->handover->pulls, w->server, p->id, true, valid ? store_arrival : NULL, &arrival);

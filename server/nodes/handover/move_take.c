@@ -259,7 +259,7 @@ bool move_store_item(struct worker *w, const struct wire_item *wire_item, uint64
     if (wire_item_has_expired(wire_item) && (refused == NULL || !*refused))
         publish_expiry(w, wire_item);
     if (status != STORE_OK) {
-        losses_add_key(control_losses(w->server), wire_item->db, wire_item->key);
+        losses_add_item(control_losses(w->server), wire_item->db, wire_item->key, wire_item->timed);
         wire_item_note_lost(w->server->store, wire_item, status, w->now, &w->log);
     }
     return status == STORE_OK;

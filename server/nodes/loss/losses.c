@@ -8,6 +8,7 @@
 #include "server/base/lock.h"
 #include "server/base/log.h"
 #include "server/nodes/loss/losses_inside.h"
+#include "server/store/eviction/moved.h"
 
 enum { GATHER_MS = 250 }; /* the losses of this time share one line of the log */
 
@@ -100,9 +101,9 @@ void losses_note_granule(struct losses *l, unsigned granule)
     l->report.is_concerned[granule] = true;
 }
 
-void losses_add_key(struct losses *l, unsigned db, struct slice name)
+void losses_add_item(struct losses *l, unsigned db, struct slice name, bool expires)
 {
-    if (l == NULL || !store_keeps(l->server->store, db, name))
+    if (l == NULL || !store_is_unevictable(l->server->store, db, name, expires))
         return;
     LOCKED(&l->lock);
     server_note_loss(l->server);
@@ -110,6 +111,11 @@ void losses_add_key(struct losses *l, unsigned db, struct slice name)
     l->unlogged_keys++;
     l->report.keys++;
     log_soon(l);
+}
+
+void losses_add_key(struct losses *l, unsigned db, struct slice name)
+{
+    losses_add_item(l, db, name, false);
 }
 
 void losses_add_dropped(struct losses *l, const bool *granules, uint64_t keys)

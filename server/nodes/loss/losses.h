@@ -1,5 +1,7 @@
 /* losses.h - counts and reports the kept keys that a cluster has lost.
  *
+ * Here, and in the reports, all unevictable items (store/eviction/moved.h) count as kept.
+ *
  * A node that drops the last copy of some keys knows their number, and writes them to a file (aside.h). A
  * node that has to serve slots without their keys knows only the slots. The counters never fall, but the
  * report ends when an operator clears it.
@@ -26,7 +28,9 @@ void losses_free(struct losses **losses);
 void losses_add_granule(struct losses *losses, unsigned granule);
 /* Another node does so, and reports it. This one only needs it for CORRAL WHY. */
 void losses_note_granule(struct losses *losses, unsigned granule);
-/* A single key was lost on its way. Does nothing if it is not a kept one, or if `losses` is NULL. */
+/* A single item was lost on its way. Does nothing if it is evictable, or if `losses` is NULL. */
+void losses_add_item(struct losses *losses, unsigned db, struct slice name, bool expires);
+/* The same if it is unknown whether the item has an expiry. */
 void losses_add_key(struct losses *losses, unsigned db, struct slice name);
 /* Call it regularly. It logs one warning for all granules and single keys of a moment. */
 void losses_log(struct losses *losses);

@@ -326,7 +326,7 @@ void standby_bring(struct worker *w, const struct key *key)
         counter_add(&w->counters, standby_inherited, 1);
     } else {
         counter_add(&w->counters, handover_lost, 1);
-        losses_add_key(control_losses(w->server), key->db, key_slice(key));
+        losses_add_item(control_losses(w->server), key->db, key_slice(key), carried.wire_item.timed);
     }
     wire_item_release(&carried);
 }

@@ -21,6 +21,12 @@ bool store_is_unevictable(const struct store *store, unsigned db, struct slice n
     return scope == EVICT_NOTHING || (scope == EVICT_VOLATILE && !expires) || store_keeps(store, db, name);
 }
 
+bool store_spares_keys(const struct store *store)
+{
+    return atomic_load_explicit(&store->scope, memory_order_relaxed) != EVICT_ALLKEYS ||
+           store_has_keep_rules(store);
+}
+
 bool store_has_both_kinds(const struct store *store)
 {
     return store_may_be_full(store) &&

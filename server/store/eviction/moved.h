@@ -20,6 +20,14 @@ uint8_t store_edit_rank(struct store_edit *edit);
 
 /* Returns true if an item with this key is an unevictable one. `expires` says whether it has an expiry. */
 bool store_is_unevictable(const struct store *store, unsigned db, struct slice name, bool expires);
+/* The same for a key whose item is not at hand, so that its expiry is unknown. Such a key must never be lost
+ * in silence: if its item cannot be reached, a read fails instead of missing. */
+static inline bool store_may_be_unevictable(const struct store *store, unsigned db, struct slice name)
+{
+    return store_is_unevictable(store, db, name, false);
+}
+/* Returns true if this holds for some key of a client, whether it exists or not. */
+bool store_spares_keys(const struct store *store);
 /* Returns true if the store may have unevictable items beside others. */
 bool store_has_both_kinds(const struct store *store);
 /* Returns how many more bytes of unevictable items fit if all other items are evicted, and if the store may

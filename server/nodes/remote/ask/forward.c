@@ -202,11 +202,12 @@ static bool asks_why(const struct entry *e)
            slice_is(e->request.argv[1], "why");
 }
 
-/* A cache key is a miss. A kept key is not, because the client would replace a value that may still exist. */
+/* A cache key is a miss. An unevictable key is not, because the client would replace a value that may still
+ * exist. */
 static enum forward_verdict give_up_read(struct exec *x, const struct entry *e)
 {
     counter_add(x->counters, forward_reads_given_up, 1);
-    if (!asks_why(e) && request_names_kept_key(x, e->command, &e->request)) {
+    if (!asks_why(e) && request_names_unevictable_key(x, e->command, &e->request)) {
         refuse_kept_read(x, &e->request);
         return FORWARD_DONE;
     }
@@ -261,7 +262,8 @@ static enum forward_verdict fail(struct exec *x, const struct entry *e)
         return FORWARD_DONE;
     }
     if (timed_out && x->asked == NULL &&
-        (wait_is_wanted(e->command, &e->request) || !request_names_kept_key(x, e->command, &e->request)))
+        (wait_is_wanted(e->command, &e->request) ||
+         !request_names_unevictable_key(x, e->command, &e->request)))
         return answer_as_miss(x); /* the handler of BLPOP writes the reply for a timeout */
     /* It has waited for a value that another client loads, so the miss is true even if this node stops. */
     if (hurried && x->asked == NULL && of_one_key && why != TOO_BUSY && !(flags_of(e) & CMD_WRITE))

@@ -12,6 +12,7 @@
 #include "server/nodes/remote/ask/late_delete.h"
 #include "server/nodes/remote/link/detour.h"
 #include "server/nodes/remote/link/link.h"
+#include "server/store/eviction/moved.h"
 
 enum {
     LAST_TRY_MS = 75,   /* for a request that has used up its time */
@@ -21,7 +22,7 @@ enum {
 enum max_wait outage_max_wait(const struct exec *x, uint32_t flags, struct slice name)
 {
     if ((flags & CMD_BLOCKING) || ((flags & CMD_WRITE) && x->session->dialect != DIALECT_MEMCACHE) ||
-        store_keeps(x->store, x->db, name))
+        store_may_be_unevictable(x->store, x->db, name))
         return MAX_WAIT_FULL;
     if ((flags & CMD_WRITE) || (x->server->standby != NULL && hooks.is_replicated(x->server, name)) ||
         (protect_on(x) && protect_has_rule(x, name)))
@@ -110,7 +111,7 @@ enum outage outage_of(const struct exec *x, uint16_t node, const struct ask *las
         return routes_are_long_unserved(x->worker) ? OUTAGE_SUSPECTED : OUTAGE_GAP;
     if (link_is_bad(l = links_to(x->worker->links, node)))
         return outage_of_link(x, node, l);
-    if (has_poor_path(x, l) && name.data != NULL && !store_keeps(x->store, x->db, name))
+    if (has_poor_path(x, l) && name.data != NULL && !store_may_be_unevictable(x->store, x->db, name))
         return OUTAGE_SUSPECTED;
     /* The other node may have passed the request on to a third one that does not answer. */
     if ((was_asked && (last->cut_off || last->end == CALL_LOST)) || (is_refused && last->through) ||

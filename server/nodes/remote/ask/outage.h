@@ -26,7 +26,7 @@ enum outage {
 };
 
 enum max_wait {
-    MAX_WAIT_FULL, /* for kept keys, blocking commands, and writes of Redis clients */
+    MAX_WAIT_FULL, /* for unevictable keys, blocking commands, and writes of Redis clients */
     /* For memcached's writes of cache keys, and for reads of cache keys that have a replica or a rule of
      * herd-protect. The successor has the value of such a key, or lets only one client load it. */
     MAX_WAIT_HOLD,

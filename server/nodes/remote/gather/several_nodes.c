@@ -195,11 +195,12 @@ static bool may_be_missing(struct exec *x, struct key_words keys, const struct r
     return may;
 }
 
-bool several_nodes_lack_kept(const struct exec *x, const struct gather *g, struct key_words keys,
-                             const struct request *rq)
+bool several_nodes_lack_unevictable(const struct exec *x, const struct gather *g, struct key_words keys,
+                                    const struct request *rq)
 {
     for (uint32_t k = g->at; k < g->keys; k++) {
-        if (g->from[k] == FROM_NOBODY && store_keeps(x->store, x->db, rq->argv[keys_word(keys, k - g->at)]))
+        if (g->from[k] == FROM_NOBODY &&
+            store_may_be_unevictable(x->store, x->db, rq->argv[keys_word(keys, k - g->at)]))
             return true;
     }
     return false;
@@ -414,7 +415,7 @@ static bool is_refused(struct exec *x, const struct gather *g, struct key_words 
         refuse_request(x, rq, "CLUSTERDOWN", "not all nodes that have the keys could answer in time");
     else if (g->lost && x->asked != NULL)
         x->asked->status = g->is_cut_off ? PEER_NOT_MINE : PEER_LOST;
-    else if (g->lost && several_nodes_lack_kept(x, g, keys, rq))
+    else if (g->lost && several_nodes_lack_unevictable(x, g, keys, rq))
         refuse_kept_read(x, rq);
     else if (g->lost && !may_be_missing(x, keys, rq, g))
         refuse_request(x, rq, "TRYAGAIN", PROTECT_TURNED_AWAY);

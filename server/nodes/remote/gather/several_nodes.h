@@ -61,9 +61,9 @@ bool several_nodes_begin(struct gather *g, uint32_t places, bool lists);
 bool several_nodes_next(struct ask *p, struct slice *reply);
 /* Returns true if some of the reply to the current request comes from `from`. */
 bool several_nodes_has(const struct gather *g, uint16_t from);
-/* Returns true if no node has replied for a kept key of the current request. */
-bool several_nodes_lack_kept(const struct exec *x, const struct gather *g, struct key_words keys,
-                             const struct request *rq);
+/* Returns true if no node has replied for a key of the current request that may be unevictable. */
+bool several_nodes_lack_unevictable(const struct exec *x, const struct gather *g, struct key_words keys,
+                                    const struct request *rq);
 /* Replies with an error: a node has not answered, so the outcome is unknown. */
 void several_nodes_lost(struct exec *x);
 /* If the request is a delete, makes hints for its keys without a reply. They begin at g->from[first]. */

@@ -303,7 +303,7 @@ bool split_begin(struct exec *x, const struct command *command, struct request *
     g->is_cut_up = several_nodes_divide(command, rq) && several_nodes_replied(x) > 0;
     if (g->is_cut_up && command->asks == ASK_HOLDERS_LIST) {
         open_lists(g);
-        if (several_nodes_lack_kept(x, g, command_keys(command, rq), rq)) {
+        if (several_nodes_lack_unevictable(x, g, command_keys(command, rq), rq)) {
             refuse_list(x, g);
             return false;
         }
