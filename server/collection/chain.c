@@ -423,6 +423,18 @@ void chain_tidy(uint8_t *image)
     h->loosened -= bytes;
 }
 
+void chain_scrub(uint8_t *image)
+{
+    struct chunk *c;
+
+    heap_scrub_free(image, &chain_look(image)->heap);
+    for (uint32_t at = chain_look(image)->first; at != 0; at = c->after) {
+        c = chunk_at(image, at);
+        heap_scrub_bytes(bytes_of(c), c->from);
+        heap_scrub_rest(image, at, sizeof *c + c->to);
+    }
+}
+
 bool chain_is_small(const uint8_t *image)
 {
     return chain_look(image)->bytes <= PACKED_MAX / 2;

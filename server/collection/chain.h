@@ -75,6 +75,8 @@ void chain_shorten(uint8_t *image, size_t size);
 /* Call this after changes, when no list_place is needed any more. It moves some chunks together, so that free
  * memory becomes contiguous. */
 void chain_tidy(uint8_t *image);
+/* See collection_scrub(). */
+void chain_scrub(uint8_t *image);
 /* chain_is_small() returns true if so few elements are left that the list should become a small one again.
  * chain_pack() writes this small list to `run` and returns its length. */
 bool chain_is_small(const uint8_t *image);

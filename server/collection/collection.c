@@ -152,16 +152,18 @@ struct layout {
     size_t (*could_be)(const uint8_t *image);
     void (*lengthen)(uint8_t *image, size_t size);
     void (*shorten)(uint8_t *image, size_t size);
+    void (*scrub)(uint8_t *image);
 };
 
 static const struct layout *layout_of(const uint8_t *image)
 {
     static const struct layout hashed = {
-        NULL, hashed_is_small, packed_from_hashed, hashed_could_be, hashed_lengthen, hashed_shorten};
-    static const struct layout chain = {chain_tidy,     chain_is_small, chain_pack,
-                                        chain_could_be, chain_lengthen, chain_shorten};
+        NULL,           hashed_is_small, packed_from_hashed, hashed_could_be, hashed_lengthen,
+        hashed_shorten, hashed_scrub};
+    static const struct layout chain = {chain_tidy,     chain_is_small, chain_pack, chain_could_be,
+                                        chain_lengthen, chain_shorten,  chain_scrub};
     static const struct layout stream = {
-        NULL, stream_is_small, stream_pack, stream_could_be, stream_lengthen, stream_shorten};
+        NULL, stream_is_small, stream_pack, stream_could_be, stream_lengthen, stream_shorten, stream_scrub};
 
     return is_stream(image) ? &stream : is_list(image) ? &chain : &hashed;
 }
@@ -195,6 +197,19 @@ void collection_lengthen(uint8_t *image, size_t size)
 void collection_shorten(uint8_t *image, size_t size)
 {
     layout_of(image)->shorten(image, size);
+}
+
+struct slice collection_scrub(struct slice image, uint8_t run[PACKED_MAX])
+{
+    uint8_t *bytes = (uint8_t *)(uintptr_t)image.data;
+
+    if (image.len <= PACKED_MAX) {
+        if (!is_stream(image.data)) /* the other small layouts have no free space */
+            return image;
+        bytes = memcpy(run, image.data, image.len);
+    }
+    layout_of(bytes)->scrub(bytes);
+    return (struct slice){bytes, image.len};
 }
 
 /* The names are those of redis 7.2 with its default options. */

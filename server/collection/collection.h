@@ -116,6 +116,14 @@ size_t collection_could_be(const uint8_t *image);
 void collection_lengthen(uint8_t *image, size_t size);
 void collection_shorten(uint8_t *image, size_t size);
 
+/* Call this before an image is written to a file. Its free space still contains removed members, because
+ * clearing them at once would slow down each removal. Returns an image in which all unused bytes are zero.
+ *
+ * A small image is copied to `run` if necessary, which must be a multiple of 8. A large one is cleared in
+ * place, so the caller needs the lock of the shard. Other threads may have pinned it: only bytes without a
+ * meaning change, and a second call writes nothing, so a checksum of the result stays valid. */
+struct slice collection_scrub(struct slice image, uint8_t run[PACKED_MAX]);
+
 /* Return the replies of TYPE (for the first byte of an image) and of OBJECT ENCODING. */
 const char *collection_type(uint8_t kind);
 const char *collection_encoding(const uint8_t *image);

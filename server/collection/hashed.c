@@ -370,6 +370,23 @@ void hashed_gather(uint8_t *image, uint32_t gone)
     heap_slide(image, &h->heap, work < UINT32_MAX ? (uint32_t)work : UINT32_MAX, moved);
 }
 
+void hashed_scrub(uint8_t *image)
+{
+    const struct hashed *h = look_at(image);
+    uint32_t buckets = h->buckets;
+    struct slice member, value;
+
+    heap_scrub_free(image, &h->heap);
+    for (unsigned segment = 0; buckets > 0; segment++) {
+        uint32_t used = buckets < segment_buckets(segment) ? buckets : segment_buckets(segment);
+
+        heap_scrub_rest(image, h->segments[segment], 4 + 4 * (size_t)used);
+        buckets -= used;
+    }
+    for (uint32_t at = 0; hashed_next(image, &at, &member, &value);)
+        heap_scrub_rest(image, at, (size_t)(value.data + value.len - image) - at - HEAP_OVERHEAD);
+}
+
 /* ---- its length ---- */
 
 size_t hashed_wants(const uint8_t *image, struct slice member, struct slice value, double moment)

@@ -78,6 +78,9 @@ void hashed_gather(uint8_t *image, uint32_t gone);
 size_t hashed_could_be(const uint8_t *image);
 void hashed_shorten(uint8_t *image, size_t size);
 
+/* See collection_scrub(). */
+void hashed_scrub(uint8_t *image);
+
 /* Returns true if so few members are left that the collection should become a small one again (packed.h). */
 bool hashed_is_small(const uint8_t *image);
 

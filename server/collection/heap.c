@@ -86,7 +86,7 @@ static void open_hole(uint8_t *image, struct heap *h, uint32_t hole, uint32_t si
     link_hole(image, h, hole, size);
 }
 
-/* New memory is cleared here and in heap_lengthen(), because images are written to files with their free
+/* New memory is cleared here and in heap_lengthen(), because images are sent to other nodes with their free
  * space. It could contain the values or passwords of other clients. */
 void heap_make(uint8_t *image, struct heap *h, uint32_t first, uint32_t size)
 {
@@ -257,6 +257,29 @@ void heap_slide(uint8_t *image, struct heap *h, uint32_t bytes,
         done += size;
     }
     h->sweep = done < bytes ? 0 : at < end ? at : 0;
+}
+
+/* ---- unused bytes ---- */
+
+void heap_scrub_bytes(uint8_t *bytes, size_t len)
+{
+    if (len > 0 && (bytes[0] != 0 || memcmp(bytes, bytes + 1, len - 1) != 0))
+        memset(bytes, 0, len);
+}
+
+void heap_scrub_rest(uint8_t *image, uint32_t piece, size_t used)
+{
+    CHECK(used <= heap_room(image, piece));
+    heap_scrub_bytes(image + piece + HEAP_OVERHEAD + used, heap_room(image, piece) - used);
+}
+
+void heap_scrub_free(uint8_t *image, const struct heap *h)
+{
+    enum { SIZE_AND_LINKS = 12 };
+
+    for (unsigned list = 0; list < HEAP_LISTS; list++)
+        for (uint32_t hole = h->lists[list]; hole != 0; hole = look(image, hole + 4))
+            heap_scrub_bytes(image + hole + SIZE_AND_LINKS, size_at(image, hole) - HEAP_PIECE_MIN);
 }
 
 /* ---- all of it ---- */

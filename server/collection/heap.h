@@ -72,6 +72,12 @@ void heap_slide(uint8_t *image, struct heap *heap, uint32_t bytes,
 /* Finds the next used piece. Set *at to 0 before the first call. *at is then the offset of the piece. */
 bool heap_next(const uint8_t *image, const struct heap *heap, uint32_t *at);
 
+/* These three overwrite unused bytes with zeros, see collection_scrub(): any range, the bytes of a used piece
+ * behind the first `used` ones, and all free pieces. They write nothing where there are only zeros. */
+void heap_scrub_bytes(uint8_t *bytes, size_t len);
+void heap_scrub_rest(uint8_t *image, uint32_t piece, size_t used);
+void heap_scrub_free(uint8_t *image, const struct heap *heap);
+
 /* Like heap_next(), for untrusted bytes, in which the pieces should begin at `first`. Returns -1 if the bytes
  * are invalid. */
 int heap_next_checked(const uint8_t *image, size_t size, uint32_t first, uint32_t *at, uint32_t *bytes);

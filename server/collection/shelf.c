@@ -94,3 +94,11 @@ void shelf_remove(uint8_t *image, struct heap *heap, struct shelf *s, uint32_t n
     heap_give(image, heap, s->table);
     *s = (struct shelf){0};
 }
+
+void shelf_scrub(uint8_t *image, const struct shelf *s)
+{
+    if (s->table == 0)
+        return;
+    heap_scrub_bytes(image + s->table + HEAP_OVERHEAD, s->from * sizeof(uint32_t));
+    heap_scrub_rest(image, s->table, ((size_t)s->from + s->len) * sizeof(uint32_t));
+}

@@ -42,5 +42,7 @@ size_t shelf_wants(const struct shelf *s);
 void shelf_set(uint8_t *image, const struct shelf *s, uint32_t number, uint32_t piece);
 /* Removes `count` pieces from the array, but does not free them. */
 void shelf_remove(uint8_t *image, struct heap *heap, struct shelf *s, uint32_t number, uint32_t count);
+/* Overwrites the unused parts of the table with zeros. */
+void shelf_scrub(uint8_t *image, const struct shelf *s);
 
 #endif

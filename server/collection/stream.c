@@ -467,20 +467,34 @@ void stream_walk_pair(struct stream_walk *w, struct slice *field, struct slice *
     w->pairs--;
 }
 
+/* Returns false if each entry that is left has field names of its own. */
+static bool needs_names(const struct stream_chunk *c)
+{
+    const uint8_t *at = chunk_bytes(c) + c->names;
+    struct entry e = {.named = true};
+
+    for (uint32_t i = 0; i < c->count && e.named; i++)
+        at = entry_skip(at, c, stream_id_kept(c->first), &e);
+    return !e.named;
+}
+
 void stream_walk_names(const struct stream_walk *w, struct stream_names *names)
 {
     const struct stream_chunk *c = stream_chunk(w->image, w->open);
 
-    *names =
-        (struct stream_names){.first = stream_id_kept(c->first), .left = c->fields, .at = chunk_bytes(c)};
+    *names = (struct stream_names){
+        .first = stream_id_kept(c->first), .left = c->fields, .at = needs_names(c) ? chunk_bytes(c) : NULL};
 }
 
 struct slice stream_names_next(struct stream_names *names)
 {
-    struct slice name = element_get(names->at, names->digits);
+    struct slice name;
 
-    names->at += word_size_at(names->at);
     names->left--;
+    if (names->at == NULL)
+        return slice_of("");
+    name = element_get(names->at, names->digits);
+    names->at += word_size_at(names->at);
     return name;
 }
 
@@ -641,6 +655,38 @@ uint64_t stream_trim_some(uint8_t *image, const struct stream_trim *trim, struct
         number += s->chunks.len == chunks;
     }
     return before - s->count;
+}
+
+/* ---- unused bytes ---- */
+
+/* The names keep their lengths, so that no entry has to move. */
+static void scrub_names(struct stream_chunk *c)
+{
+    uint8_t *name = (uint8_t *)(c + 1);
+
+    for (uint32_t i = 0; i < c->fields; i++) {
+        size_t size = word_size_at(name), head = name[0] == ELEMENT_LONG ? 5 : 1;
+
+        heap_scrub_bytes(name + head, size - head);
+        name += size;
+    }
+}
+
+void stream_scrub(uint8_t *image)
+{
+    const struct stream *s = stream_look(image);
+
+    heap_scrub_free(image, &s->heap);
+    shelf_scrub(image, &s->chunks);
+    for (uint32_t i = 0; i < s->chunks.len; i++) {
+        uint32_t chunk = shelf_at(image, &s->chunks, i);
+        struct stream_chunk *c = chunk_change(image, chunk);
+
+        if (!needs_names(c))
+            scrub_names(c);
+        heap_scrub_rest(image, chunk, sizeof *c + c->used);
+    }
+    stream_groups_scrub(image);
 }
 
 /* ---- what must hold ---- */

@@ -57,6 +57,7 @@ bool stream_is_small(const uint8_t *image);
 size_t stream_pack(uint8_t *run, const uint8_t *image);
 size_t stream_could_be(const uint8_t *image);
 void stream_shorten(uint8_t *image, size_t size);
+void stream_scrub(uint8_t *image); /* also for small ones */
 /* Returns true if three quarters of the memory are free, so that a copy is worth the effort. With MAXLEN,
  * half of it is often free for a while, and is used again soon. */
 bool stream_is_loose(const uint8_t *image);
@@ -112,11 +113,12 @@ bool stream_walk_next(struct stream_walk *walk);
 void stream_walk_pair(struct stream_walk *walk, struct slice *field, struct slice *value);
 
 /* The field names that most entries of the current chunk share. All entries that are not `named` have these
- * fields. Code that writes streams in redis's format needs them. */
+ * fields. Code that writes streams in redis's format needs them. If all these entries were removed, the names
+ * are returned as empty strings. */
 struct stream_names {
     struct stream_id first; /* all entries of the chunk have this ID or a higher one */
     uint32_t left;
-    const uint8_t *at;
+    const uint8_t *at; /* NULL: no entry has these names any more */
     uint8_t digits[ELEMENT_DIGITS];
 };
 void stream_walk_names(const struct stream_walk *walk, struct stream_names *names);

@@ -455,6 +455,22 @@ uint32_t stream_consumer_pending(const uint8_t *image, const struct stream_group
     return c->pending - (c->name_len == 0 ? stream_group_released(image, g).count : 0);
 }
 
+/* ---- unused bytes ---- */
+
+void stream_groups_scrub(uint8_t *image)
+{
+    for (const struct stream_group *g = NULL; (g = stream_group_next(image, g)) != NULL;) {
+        heap_scrub_rest(image, piece_of(image, g), sizeof *g + g->name_len);
+        if (g->table != 0)
+            heap_scrub_rest(image, g->table, g->table_len * sizeof(uint32_t));
+        for (const struct stream_consumer *c = NULL; (c = stream_consumer_next(image, g, c)) != NULL;)
+            heap_scrub_rest(image, piece_of(image, c), sizeof *c + c->name_len);
+        shelf_scrub(image, &g->rows);
+        for (uint32_t i = 0; i < g->rows.len; i++)
+            heap_scrub_rest(image, shelf_at(image, &g->rows, i), rows_bytes(rows_at(image, g, i)->count));
+    }
+}
+
 /* ---- what must hold ---- */
 
 static void group_check(uint8_t *image, const struct stream_group *g)

@@ -46,6 +46,8 @@ enum { STREAM_ROWS_MAX = 127 }; /* per piece, which then has 4 KB */
  * if the chunk is invalid. */
 bool stream_chunk_checked(const uint8_t *from, size_t len, uint32_t at, struct stream_id *last,
                           struct stream_chunk *c, const uint8_t **bytes);
+/* The part of stream_scrub() for groups, consumers and pending entries. */
+void stream_groups_scrub(uint8_t *image);
 /* Stops the process if the groups are inconsistent. */
 void stream_groups_check(const uint8_t *image);
 

@@ -264,6 +264,7 @@ static void save_item(void *arg, const struct scan_item *item)
     struct writing *w = arg;
     enum saved_kind kind = item->fetched ? SAVED_USED : SAVED_UNUSED;
     struct pile *h = &w->piles[kind];
+    _Alignas(8) uint8_t run[PACKED_MAX];
     struct wire_item p, age;
     size_t size, age_size;
 
@@ -277,6 +278,8 @@ static void save_item(void *arg, const struct scan_item *item)
     p = wire_item_of_item(w, item);
     if (p.timed && p.left_ms + (int64_t)p.grace_ms <= 0)
         return;
+    if (state_is_collection(p.state))
+        p.value = collection_scrub(p.value, run);
     size = wire_item_size(&p);
     age =
         (struct wire_item){.key = p.key, .db = p.db, .age_ms = wire_item_age_at(scan_created(item), w->now)};

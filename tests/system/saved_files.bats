@@ -321,3 +321,13 @@ check_config() # [options]
     wait $!
     [[ $(<"$DIR/trace") == *fdatasync*items.new*rename*items.new*fsync*data* ]]
 }
+
+@test "neither a backup nor DUMP has bytes that were removed or overwritten" {
+    python3 "$BATS_TEST_DIRNAME/journal/removed_bytes.py" backup
+}
+
+# bats test_tags=extended
+@test "neither a rewritten journal nor a save file has bytes that were removed or overwritten" {
+    python3 "$BATS_TEST_DIRNAME/journal/removed_bytes.py" journal
+    python3 "$BATS_TEST_DIRNAME/journal/removed_bytes.py" save-file
+}

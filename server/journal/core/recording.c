@@ -76,8 +76,11 @@ static void put_head(struct out *out, struct store_edit *e)
 static void put_value(struct out *out, const struct store_edit *e)
 {
     struct slice value = store_edit_value(e);
+    _Alignas(8) uint8_t run[PACKED_MAX];
     struct blob *copy;
 
+    if (state_is_collection(e->state))
+        value = collection_scrub(value, run);
     record_put_number(out, value.len);
     if (e->blob == NULL || e->packed || value.len < PINNED_MIN) {
         out_append(out, value.data, value.len);
