@@ -36,6 +36,7 @@
 #include "server/push/push.h"
 #include "server/nodes/remote/ask/count_news.h"
 #include "server/nodes/remote/ask/event_news.h"
+#include "server/nodes/remote/ask/hints.h"
 #include "server/nodes/remote/ask/protection_news.h"
 #include "server/nodes/remote/ask/rule_news.h"
 #include "server/nodes/remote/link/link.h"
@@ -600,7 +601,8 @@ static void call_last(struct worker *w)
     w->last_call = false;
 }
 
-/* Answers all requests that clients have sent so far, and gives the clients time to read the replies. */
+/* Answers all requests that clients have sent so far, and gives the clients time to read the replies. The
+ * last failed deletes get LINGER_MS to be repeated. */
 static void finish_all(struct worker *w)
 {
     int64_t limit_ms = (int64_t)option_live(w->exec.options, shutdown_timeout) * 1000;
@@ -616,7 +618,8 @@ static void finish_all(struct worker *w)
         next = c->next;
         conn_finish(c);
     }
-    while ((some_are_open(w) || standby_is_needed(w)) && w->ticks_ms - started < limit_ms &&
+    while ((some_are_open(w) || standby_is_needed(w) || w->server->hints > 0) &&
+           w->ticks_ms - started < limit_ms &&
            !atomic_load_explicit(&w->server->stopping_now, memory_order_relaxed)) {
         int n = loop_wait(w->loop, DRAIN_WAIT_MS);
 
@@ -700,6 +703,8 @@ void worker_run(struct worker *w)
      * memory for it. So allocate something now. */
     (void)out_room(&w->out, 1);
     crash_report_thread(describe_work, w);
+    if (w->index == 0 && w->links != NULL)
+        hints_restore(w->links->hints);
     while (!stopping(w)) {
         n = wait_for_work(w, n);
         worker_turn(w, n);

@@ -39,7 +39,8 @@ static void remove_if(struct exec *x, const struct request *rq, enum value_condi
     }
     stays = delete_spares(x, &edit);
     removes = !stays && edit_exists(&edit) && condition_holds(condition, expected, &edit);
-    if (removes || (condition == IF_ANYTHING && !stays))
+    if (removes ||
+        (!stays && (condition == IF_ANYTHING || (!edit_exists(&edit) && delete_is_hint(delete_guard_of(x))))))
         /* Also drops an item that the client does not see, so that its fill is refused. */
         store_edit_drop(&edit);
     store_edit_end(&edit);

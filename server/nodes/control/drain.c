@@ -75,6 +75,12 @@ void drain_begin(struct control *c)
     cluster_drain(c->cluster);
 }
 
+/* This node may never run again, so it repeats its failed deletes first (remote/ask/hints.h). */
+static bool can_deliver_hints(struct control *c)
+{
+    return c->server->hints > 0 && c->has_quorum && control_sees_others(c, 1);
+}
+
 /* Call it when nothing else keeps the node. Returns false while it still has keys of others as the joint
  * node, or others have some of this one. No more keys move in this way from now on, because they would be in
  * no save-file. The node also stops borrowing hot keys, and waits until its copies have expired, because
@@ -82,9 +88,12 @@ void drain_begin(struct control *c)
 bool drain_may_leave(void *owner)
 {
     struct control *c = owner;
-    bool has_no_loans = borrowed_close(c->server->borrowed);
     enum departure leaving;
+    bool has_no_loans;
 
+    if (can_deliver_hints(c))
+        return false;
+    has_no_loans = borrowed_close(c->server->borrowed);
     joint_keys_shut(c->server->joint_keys);
     leaving = hooks.departure(c->server);
     if (c->joint_keys_until_ms == 0 || leaving >= DEPARTURE_IS_STANDBY)

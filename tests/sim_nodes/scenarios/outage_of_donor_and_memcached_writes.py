@@ -1,5 +1,5 @@
-"""The new holder of some keys loses its link to their donor. A memcached write of such a key fails in time, and loses no
-old value. When the outage has lasted for some seconds, such writes succeed."""
+"""The new holder of some keys loses its link to their donor. A memcached write of such a key fails in time, and its
+outdated value goes. When the outage has lasted for some seconds, such writes succeed."""
 from machine import sleep
 from scenarios.common import outages
 
@@ -24,4 +24,5 @@ def play(s):
         assert list(replies.values())[-5:] == ["STORED"] * 5
     failed = [key for key, reply in replies.items() if reply != "STORED"]
     s.until_stopped(3)
-    assert failed and s.read(2, failed) == [OLD] * len(failed)
+    assert failed and s.read(2, failed) == [None] * len(failed)
+    assert set(s.read(2, list(left))) == {OLD}

@@ -15,7 +15,7 @@ def write_at_frozen_node(s, client, keys):
     thawed, replies = now(), done()
     sleep(0.5)
     for value, (reply, _) in zip(s.read(4, keys), replies):
-        assert (reply.split()[0], value) in [("STORED", "new"), ("SERVER_ERROR", "old")], (reply, value)
+        assert (reply.split()[0], value) in [("STORED", "new"), ("SERVER_ERROR", None)], (reply, value)
     return all(arrived < thawed for _, arrived in replies)
 
 

@@ -52,6 +52,7 @@ struct forward_extras *forward_prepare(struct exec *x, const struct entry *e, co
 {
     struct forward_extras needed = {.near = *near, .reads = !(flags_of(e) & CMD_WRITE)}, *extras;
 
+    hints_note_forwarded(x, key);
     if (x->asked == NULL && x->session->dialect == DIALECT_RESP && command_is_script(e->command))
         script_text_keep(x->worker, e->command, &e->request);
     if (x->asked == NULL)
@@ -202,6 +203,11 @@ static bool asks_why(const struct entry *e)
            slice_is(e->request.argv[1], "why");
 }
 
+static void note_outage_miss(void *x, struct slice name)
+{
+    hints_note_outage_miss(x, name);
+}
+
 /* A cache key is a miss. An unevictable key is not, because the client would replace a value that may still
  * exist. */
 static enum forward_verdict give_up_read(struct exec *x, const struct entry *e)
@@ -212,14 +218,9 @@ static enum forward_verdict give_up_read(struct exec *x, const struct entry *e)
         return FORWARD_DONE;
     }
     tracked_unanswered(x, e->command, &e->request);
+    if (e->command->flags & CMD_ASKS_LATE)
+        keys_each(x, e->command, &e->request, note_outage_miss, x);
     return answer_as_miss(x);
-}
-
-/* Returns true for a `set` of a cache key whose client would not learn of a failure. */
-static bool is_quiet_set(const struct exec *x, const struct entry *e)
-{
-    return (e->command->flags & CMD_QUIET) && e->command->writes == WRITES_VALUE && !x->session->binary &&
-           memcache_noreply(&e->request) && !request_names_kept_key(x, e->command, &e->request);
 }
 
 /* Answers a request without a reply of the other node. If that node is only busy, or if this node stops, the
@@ -234,8 +235,6 @@ static enum forward_verdict give_up(struct exec *x, const struct entry *e, bool 
         return give_up_read(x, e);
     counter_add(x->counters, forward_writes_failed, !reads);
     counter_add(x->counters, gather_lost, !of_one_key);
-    if (of_one_key && is_quiet_set(x, e))
-        forward_refused(x, e); /* the node may only be frozen, and would go on serving the old value */
     tell_failure(x, &e->request, why);
     return FORWARD_DONE;
 }

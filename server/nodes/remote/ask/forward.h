@@ -61,7 +61,7 @@ void forward_tell_unreached(struct exec *x, const struct request *rq, bool will_
 /* Returns true if the request `e` is a value of a memcached client that was refused because it is too long.
  * The old value must then be deleted. */
 bool forward_is_refused_set(const struct session *s, const struct entry *e);
-/* Deletes the old value of a set that has failed, if another node has it. Does not wait for the reply. */
+/* Deletes the old value of such a set, if another node has it. Does not wait for the reply. */
 void forward_refused(struct exec *x, const struct entry *e);
 
 /* Called after new routes were published: requests that wait because of the old routes check again. Do not

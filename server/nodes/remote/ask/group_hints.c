@@ -9,6 +9,7 @@
 #include "server/command/delete_guard.h"
 #include "server/command/scan/group_scan.h"
 #include "server/command/tags.h"
+#include "server/nodes/remote/hints/hint_filter.h"
 #include "server/nodes/remote/ask/hints.h"
 #include "server/nodes/remote/gather/everywhere.h"
 #include "server/nodes/remote/link/link.h"
@@ -21,12 +22,13 @@ enum {
     CALLS_SHARE = 8, /* of cluster-calls-max */
     RETRY_MS = 50,
     PAUSE_MAX_MS = 3600 * 1000,
-    JOINT_PASSES = 3
+    JOINT_PASSES = 3,
+    BLOCK_NAME_BYTES = 4 + 8
 };
 
 struct group_batch {
     struct group_batch *next, *prev;
-    enum group_kind kind;
+    enum saved_hint_kind kind; /* with SAVED_HINT_FILTERED, its only name is the empty prefix */
     uint8_t db;
     struct slice *words; /* of the request for a page. The batch owns the names */
     struct delete_guard *guards;
@@ -53,6 +55,7 @@ struct group_hints {
     struct hints *hints;
     struct group_batch *waiting;
     size_t bytes;
+    struct hint_filter *filter; /* or NULL */
     struct pass {
         struct group_batch *batch; /* NULL between two passes */
         struct node_scan *scans;
@@ -109,7 +112,7 @@ static bool insert(struct group_hints *all, struct group_batch *b, struct slice 
         delete_guard_merge(&b->guards[at - 1], &guard);
         return true;
     }
-    if (all->bytes >= BYTES_MAX || !grow(b) || (copy = malloc(name.len + 1)) == NULL)
+    if ((all->bytes >= BYTES_MAX && name.len > 0) || !grow(b) || (copy = malloc(name.len + 1)) == NULL)
         return false;
     memcpy(copy, name.data, name.len);
     memmove(names_of(b) + at + 1, names_of(b) + at, (b->len - at) * sizeof name);
@@ -124,8 +127,8 @@ static bool insert(struct group_hints *all, struct group_batch *b, struct slice 
     return true;
 }
 
-static bool add(struct group_hints *all, enum group_kind kind, uint8_t db, struct slice name,
-                struct delete_guard guard)
+static bool add_to_batch(struct group_hints *all, enum saved_hint_kind kind, uint8_t db, struct slice name,
+                         struct delete_guard guard)
 {
     struct group_batch *b = all->waiting;
 
@@ -147,6 +150,18 @@ static bool add(struct group_hints *all, enum group_kind kind, uint8_t db, struc
     return true;
 }
 
+static void add(struct group_hints *all, enum saved_hint_kind kind, uint8_t db, struct slice name,
+                struct delete_guard guard)
+{
+    if (!add_to_batch(all, kind, db, name, guard)) {
+        hints_report_limit(all->hints);
+        if (!add_to_batch(all, SAVED_HINT_PREFIX, db, slice_of(""), guard))
+            hints_report_drop(all->hints, "out of memory");
+    }
+    if (all->timer.place == 0)
+        wake_in(all, RETRY_MS);
+}
+
 void group_hints_note(struct group_hints *all, int db, const struct request *rq, struct delete_guard guard)
 {
     enum group_kind kind = is_tag_word(rq->argv[1]) ? GROUP_TAG : GROUP_PREFIX;
@@ -163,13 +178,41 @@ void group_hints_note(struct group_hints *all, int db, const struct request *rq,
         }
         if (name.len > STORE_KEY_MAX)
             continue;
-        if (add(all, kind, (uint8_t)db, name, guard))
-            counter_add(&all->worker->counters, hints_stored, 1);
-        else
-            hints_report_drop(all->hints, "too many are waiting");
+        add(all, kind == GROUP_TAG ? SAVED_HINT_TAG : SAVED_HINT_PREFIX, (uint8_t)db, name, guard);
+        counter_add(&all->worker->counters, hints_stored, 1);
     }
-    if (all->timer.place == 0)
-        wake_in(all, RETRY_MS);
+}
+
+/* ---- keys without a hint ---- */
+
+static bool open_filter(struct group_hints *all)
+{
+    if (all->filter == NULL && (all->filter = calloc(1, sizeof *all->filter)) == NULL)
+        hints_report_drop(all->hints, "out of memory");
+    return all->filter != NULL;
+}
+
+void group_hints_remember(struct group_hints *all, uint8_t db, struct slice name, struct delete_guard guard)
+{
+    if (open_filter(all))
+        hint_filter_add(all->filter, db, name, guard);
+}
+
+void group_hints_find_remembered(struct group_hints *all, uint8_t db)
+{
+    instant now = clock_items();
+
+    if (open_filter(all))
+        add(all, SAVED_HINT_FILTERED, db, slice_of(""),
+            (struct delete_guard){.locks_after = now, .values_after = now});
+}
+
+void group_hints_forget(struct group_hints *all)
+{
+    if (all->bytes > 0)
+        return;
+    free(all->filter);
+    all->filter = NULL;
 }
 
 /* ---- scanning one node ---- */
@@ -182,8 +225,12 @@ static bool read_page(struct node_scan *s, struct slice page)
     struct slice key;
     uint32_t index;
 
-    while (group_page_cut_match(&page, b->len, &index, &key))
-        hints_add(s->all->hints, b->db, key, b->guards[index]);
+    while (group_page_cut_match(&page, b->len, &index, &key)) {
+        struct delete_guard guard = b->guards[index];
+
+        if (b->kind != SAVED_HINT_FILTERED || hint_filter_find(s->all->filter, b->db, key, &guard))
+            hints_add(s->all->hints, b->db, key, guard);
+    }
     if (!group_page_read_end(page, &end))
         return false;
     pass->has_moves |= end.layout == 0 || end.layout != b->layout;
@@ -228,7 +275,7 @@ static void ask_for_page(struct node_scan *s, uint16_t member)
     o.arg = s;
     rq.argv[0] = slice_of("invalidategroup");
     rq.argv[1] = slice_of("scan");
-    rq.argv[2] = slice_of(b->kind == GROUP_TAG ? "tag" : "prefix");
+    rq.argv[2] = slice_of(b->kind == SAVED_HINT_TAG ? "tag" : "prefix");
     rq.argv[3] = (struct slice){cursor, u64_to_text(cursor, s->cursor)};
     s->is_sent = call_begin(w, member, &rq, &o) != NULL;
     s->all->pass.sent += s->is_sent;
@@ -238,7 +285,8 @@ static void scan_here(struct node_scan *s)
 {
     struct worker *w = s->all->worker;
     const struct group_batch *b = s->all->pass.batch;
-    struct group_scan scan = {b->kind, server_db(w->server, b->db), names_of(b), b->len, s->cursor};
+    struct group_scan scan = {b->kind == SAVED_HINT_TAG ? GROUP_TAG : GROUP_PREFIX,
+                              server_db(w->server, b->db), names_of(b), b->len, s->cursor};
     struct out page = {0};
 
     group_scan_page(w, &scan, &page);
@@ -347,7 +395,8 @@ static void on_timer(struct timer *timer)
     if (all->bytes == 0)
         return;
     wake_in(all, RETRY_MS);
-    if (all->pass.batch == NULL && everywhere_serves(&all->worker->exec))
+    if (all->pass.batch == NULL && all->worker->routes.routes != NULL &&
+        everywhere_serves(&all->worker->exec))
         begin_pass(all);
     if (all->pass.batch != NULL)
         continue_pass(all);
@@ -364,7 +413,33 @@ struct group_hints *group_hints_new(struct worker *w, struct hints *hints)
     return all;
 }
 
-void group_hints_free(struct group_hints **group_hints)
+static void save_filter(const struct hint_filter *filter, struct out *records)
+{
+    uint8_t name[BLOCK_NAME_BYTES];
+
+    for (uint32_t i = 0; i < HINT_FILTER_BLOCKS; i++) {
+        const struct hint_block *block = &filter->blocks[i];
+
+        if (block->bits == 0)
+            continue;
+        number_put(number_put(name, i, 4), block->bits, 8);
+        hints_file_put(
+            records, &(struct saved_hint){SAVED_HINT_BLOCK, 0, hint_block_guard(block), {name, sizeof name}});
+    }
+}
+
+void group_hints_restore(struct group_hints *all, const struct saved_hint *h)
+{
+    if (h->kind == SAVED_HINT_FILTERED)
+        group_hints_find_remembered(all, h->db);
+    else if (h->kind != SAVED_HINT_BLOCK)
+        add(all, h->kind, h->db, h->name, h->guard);
+    else if (h->name.len == BLOCK_NAME_BYTES && open_filter(all))
+        hint_filter_merge(all->filter, (uint32_t)number_get(h->name.data, 4), number_get(h->name.data + 4, 8),
+                          h->guard);
+}
+
+void group_hints_free(struct group_hints **group_hints, struct out *records)
 {
     struct group_hints *all = *group_hints;
 
@@ -372,11 +447,15 @@ void group_hints_free(struct group_hints **group_hints)
     timers_cancel(&all->worker->timers, &all->timer);
     if (all->pass.batch != NULL)
         end_pass(all, false);
+    if (all->filter != NULL && all->waiting != NULL)
+        save_filter(all->filter, records);
     for (struct group_batch *b; (b = all->waiting) != NULL;) {
         DL_DELETE(all->waiting, b);
-        hints_report_drop(all->hints, "this node stops");
+        for (uint32_t i = 0; i < b->len; i++)
+            hints_file_put(records, &(struct saved_hint){b->kind, b->db, b->guards[i], names_of(b)[i]});
         group_batch_free(all, b);
     }
     CHECK(all->bytes == 0);
+    free(all->filter);
     free(all);
 }

@@ -1,5 +1,6 @@
 #include "server/nodes/remote/ask/hints.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 
 #include <utlist.h>
@@ -9,8 +10,10 @@
 #include "server/base/log.h"
 #include "server/core/hooks.h"
 #include "server/command/handlers.h"
+#include "server/command/string/value_options.h"
 #include "server/command/words.h"
 #include "server/journal/core/journal.h"
+#include "server/nodes/remote/hints/failed_writes.h"
 #include "server/nodes/remote/ask/group_hints.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/late_delete.h"
@@ -21,6 +24,8 @@
 
 enum {
     BYTES_MAX = 16 << 20,
+    WRITE_BYTES_MAX =
+        BYTES_MAX / 2, /* an outage has far more failed writes, so they leave room for deletes */
     SENT_MAX = 512,
     LINK_SHARE = 4, /* hints use at most this fraction of the calls and of a link's buffer */
     RETRY_MS = 50,
@@ -36,13 +41,15 @@ struct hint {
     struct hints *all;
     struct delete_guard guard;
     uint64_t term,
-        until; /* in hints->unconfirmed, as in struct withheld. `until` is 0 during the first turn */
+        until;       /* in hints->unconfirmed, as in struct withheld. `until` is 0 during the first turn */
+    uint64_t digest; /* with has_digest: a value with this digest stays */
     unsigned failures;
     bool was_late;    /* so the next attempt gets more time */
     bool invalidates; /* it repeats an INVALIDATE, which leaves a stale value */
     bool is_quiet;    /* its client has not learnt of the failure */
-    bool is_of_set;
-    bool goes_last; /* see waits_for_backlog() */
+    bool has_digest;
+    bool is_filtered; /* in hints->unconfirmed: it has no key, but stands for some that are in the filter */
+    bool goes_last;   /* see waits_for_backlog() */
     uint16_t len;
     uint8_t id[]; /* the client's number of the database, and `len` bytes of the key */
 };
@@ -60,13 +67,14 @@ struct hints {
     struct group_hints *groups;
     struct hint *waiting;
     struct hint *unconfirmed; /* deletes that the standby may lack, oldest first. They are not counted yet */
-    bool lacks_unconfirmed;   /* there was no room for some */
+    unsigned filtered;        /* how many of them have is_filtered */
+    struct outage_misses *misses; /* or NULL */
     struct bin bins[GRANULES_DEFAULT], *filled;
     size_t bytes;
     unsigned sent;
     bool has_progress;
     instant last_turn, froze, woke;
-    struct log_limit log_limit;
+    struct log_limit log_limit, limit_log_limit;
 };
 
 /* ---- keeping hints ---- */
@@ -98,6 +106,7 @@ static struct hint *hint_new(struct hints *all, int db, struct slice name, size_
 static void hint_free(struct hint *h)
 {
     h->all->bytes -= size_for(h->len);
+    h->all->filtered -= h->is_filtered;
     free(h);
 }
 
@@ -122,10 +131,25 @@ void hints_report_drop(struct hints *all, const char *why)
                   why);
 }
 
+void hints_report_limit(struct hints *all)
+{
+    if (log_limit_allows(&all->limit_log_limit, all->worker->ticks_ms))
+        log_event(LOG_LEVEL_WARNING, "hints_merged",
+                  "worker=%u: too many deletes have failed, so their repetition may evict other keys, too",
+                  all->worker->index);
+}
+
+/* For a key whose hint has found no room. */
+static void add_to_filter(struct hints *all, uint8_t db, struct slice name, struct delete_guard guard)
+{
+    hints_report_limit(all);
+    group_hints_remember(all->groups, db, name, guard);
+    group_hints_find_remembered(all->groups, db);
+}
+
 static void drop(struct hint *h, const char *why)
 {
-    if (!h->is_of_set)
-        hints_report_drop(h->all, why);
+    hints_report_drop(h->all, why);
     end(h);
 }
 
@@ -135,7 +159,7 @@ static void merge(struct hint *into, struct hint *h)
     into->invalidates &= h->invalidates;
     into->goes_last |= h->goes_last;
     into->is_quiet |= h->is_quiet;
-    into->is_of_set &= h->is_of_set;
+    into->has_digest &= h->has_digest && h->digest == into->digest;
     end(h);
 }
 
@@ -174,7 +198,7 @@ void hints_add(struct hints *all, uint8_t db, struct slice name, struct delete_g
     if (!hints_cover(server, server_db(server, db), name))
         return;
     if ((h = hint_new(all, db, name, BYTES_MAX)) == NULL) {
-        hints_report_drop(all, "too many are waiting");
+        add_to_filter(all, db, name, guard);
         return;
     }
     h->guard = guard;
@@ -203,6 +227,8 @@ static void on_attempted(void *arg, struct call *call, const struct call_answer 
         end(h);
         return;
     }
+    if (answer->end == CALL_ANSWERED && slice_begins_with(answer->bytes, slice_of("-ERR")))
+        h->has_digest = false; /* only a string has one */
     h->failures++;
     h->was_late = answer->end == CALL_REFUSED;
     enlist(h);
@@ -270,14 +296,22 @@ struct call_options hints_call_options(const struct worker *w, uint8_t db, bool 
 static bool send(struct hint *h, uint16_t to, bool through)
 {
     struct worker *w = h->all->worker;
-    struct slice words[2] = {slice_of(h->invalidates ? "invalidate" : "del"), name_of(h)};
+    struct slice words[4] = {slice_of(h->invalidates ? "invalidate" : "del"), name_of(h)};
+    struct request rq = {.argv = words, .argc = 2};
     struct call_options o = hints_call_options(w, h->id[0], h->was_late);
+    char digest[DIGEST_TEXT + 1];
 
+    if (h->has_digest) {
+        snprintf(digest, sizeof digest, "%016" PRIx64, h->digest);
+        words[0] = slice_of("delex");
+        words[rq.argc++] = slice_of("ifdne");
+        words[rq.argc++] = slice_of(digest);
+    }
     o.guard = &h->guard;
     o.through = through;
     o.done = on_done;
     o.arg = h;
-    if (call_begin(w, to, &(struct request){.argv = words, .argc = 2}, &o) == NULL)
+    if (call_begin(w, to, &rq, &o) == NULL)
         return false;
     h->all->sent++;
     return true;
@@ -349,6 +383,8 @@ void hints_send(struct hints *all)
 {
     struct bin *bin, *blocked = NULL;
 
+    if (all->worker->routes.routes == NULL) /* restored hints are there first */
+        return;
     while ((bin = all->filled) != NULL && all->sent < sent_max(all)) {
         struct hint *h = bin->hints;
         enum attempt result = attempt(h);
@@ -404,17 +440,17 @@ static void settle_unconfirmed(struct hints *all)
         if (!has_failed && h->until > committed)
             return;
         DL_DELETE(all->unconfirmed, h);
-        if (!has_failed) {
+        if (has_failed && h->is_filtered) {
+            hints_report_limit(all);
+            group_hints_find_remembered(all->groups, h->id[0]);
+        }
+        if (!has_failed || h->is_filtered) {
             hint_free(h);
             continue;
         }
         count_stored(h);
         enlist(h);
-        if (all->lacks_unconfirmed)
-            hints_report_drop(all, "too many were waiting for the standby");
-        all->lacks_unconfirmed = false;
     }
-    all->lacks_unconfirmed = false;
 }
 
 void hints_turn(struct hints *all)
@@ -427,6 +463,10 @@ void hints_turn(struct hints *all)
     if (all->has_progress)
         hints_send(all);
     all->has_progress = false;
+    if (all->filtered == 0)
+        group_hints_forget(all->groups);
+    if (all->misses != NULL)
+        outage_misses_expire(&all->misses, w->steady);
     if (all->bytes > 0 && all->timer.place == 0)
         (void)timers_set(&w->timers, &all->timer, after(w->steady, (span){RETRY_MS}));
 }
@@ -470,40 +510,73 @@ static struct delete_guard guard_for_failure(const struct exec *x)
     return (struct delete_guard){.locks_after = arrival(x, x->worker->links->hints), .values_after = x->now};
 }
 
-static struct hint *hint_for_failure(const struct exec *x, int db, struct slice name, size_t bytes_max)
+/* Returns NULL if the key has gone into the filter instead. */
+static struct hint *hint_for_failure(const struct exec *x, int db, struct slice name,
+                                     enum write_effect effect)
 {
-    struct hint *h = hint_new(x->worker->links->hints, db, name, bytes_max);
+    struct hints *all = x->worker->links->hints;
+    struct hint *h = hint_new(all, db, name, effect == WRITE_OUTDATES_NOTHING ? BYTES_MAX : WRITE_BYTES_MAX);
+    struct delete_guard guard = guard_for_failure(x);
 
-    if (h != NULL) {
-        h->guard = guard_for_failure(x);
-        count_stored(h);
+    if (effect == WRITE_CHANGES)
+        guard.locks_after.ms = 0;
+    if (h == NULL) {
+        add_to_filter(all, (uint8_t)db, name, guard);
+        return NULL;
     }
+    h->guard = guard;
+    count_stored(h);
     return h;
 }
 
 struct failed_delete {
     struct exec *x;
     int db;
+    struct failed_write write; /* zeros for a real delete */
     bool invalidates, is_quiet, is_noted;
 };
+
+static bool is_fill(const struct failed_delete *d, uint8_t db, struct slice name)
+{
+    struct key key = store_key_in(d->x->store, db, name);
+
+    return d->write.effect == WRITE_REPLACES &&
+           outage_misses_take(d->x->worker->links->hints->misses, d->x, &key);
+}
 
 static void note_key(void *arg, struct slice name)
 {
     struct failed_delete *d = arg;
+    uint8_t db = server_db(d->x->server, d->db);
     struct hint *h;
 
-    if (!hints_cover(d->x->server, server_db(d->x->server, d->db), name))
+    if (!hints_cover(d->x->server, db, name) || is_fill(d, db, name))
         return;
-    if ((h = hint_for_failure(d->x, d->db, name, BYTES_MAX)) == NULL) {
-        hints_report_drop(d->x->worker->links->hints, "too many are waiting");
+    d->is_noted = true;
+    if ((h = hint_for_failure(d->x, d->db, name, d->write.effect)) == NULL)
         return;
-    }
+    h->has_digest = d->write.has_digest;
+    h->digest = d->write.digest;
     h->invalidates = d->invalidates;
     h->is_quiet = d->is_quiet;
     h->goes_last = since(d->x->now, h->all->woke).ms < BACKLOG_MS;
-    d->is_noted = true;
     if (attempt(h) != SENT)
         enlist(h);
+}
+
+/* Returns a hint with is_filtered for a delete of this term, outside of the list. NULL: there is no room. */
+static struct hint *stand_in(struct hints *all, int db, uint64_t term)
+{
+    struct hint *h = all->unconfirmed != NULL ? all->unconfirmed->prev : NULL;
+
+    if (h != NULL && h->is_filtered && h->id[0] == db && h->term == term) {
+        DL_DELETE(all->unconfirmed, h);
+        h->until = 0;
+    } else if ((h = hint_new(all, db, slice_of(""), BYTES_MAX + BYTES_MAX / 16)) != NULL) {
+        h->is_filtered = true;
+        all->filtered++;
+    }
+    return h;
 }
 
 static void note_unconfirmed_key(void *arg, struct slice name)
@@ -512,17 +585,23 @@ static void note_unconfirmed_key(void *arg, struct slice name)
     const struct exec *x = d->x;
     struct hints *all = x->worker->links->hints;
     uint8_t db = server_db(x->server, d->db);
+    /* The next client may take the lock within the same millisecond. */
+    struct delete_guard guard = {.locks_after =
+                                     after(x->guard != NULL ? x->guard->locks_after : x->now, (span){-1}),
+                                 .values_after = x->now};
     struct hint *h;
 
     if (!hints_cover(x->server, db, name) || keys_holder(x->worker, db, name) != ROUTE_HERE)
         return;
     if ((h = hint_new(all, d->db, name, BYTES_MAX / 2)) == NULL) {
-        all->lacks_unconfirmed = true;
+        group_hints_remember(all->groups, (uint8_t)d->db, name, guard);
+        h = stand_in(all, d->db, x->worker->routes.term);
+    }
+    if (h == NULL) { /* nothing can wait for the outcome, so assume the worst */
+        group_hints_find_remembered(all->groups, (uint8_t)d->db);
         return;
     }
-    /* The next client may take the lock within the same millisecond. */
-    h->guard.locks_after = after(x->guard != NULL ? x->guard->locks_after : x->now, (span){-1});
-    h->guard.values_after = x->now;
+    h->guard = guard;
     h->invalidates = d->invalidates;
     h->term = x->worker->routes.term;
     DL_APPEND(all->unconfirmed, h);
@@ -543,6 +622,12 @@ static bool drops_groups(const struct exec *x, const struct command *c, const st
            !(x->session->modes & SESSION_MULTI);
 }
 
+/* A single server would not execute a write at such a moment, either, and would save the old value. */
+static bool is_planned_stop(const struct exec *x)
+{
+    return server_stops(x->server) || ask_all_nodes_stop(x);
+}
+
 bool hints_note_in(struct exec *x, int db, const struct command *c, const struct request *rq)
 {
     struct failed_delete d = {.x = x, .db = db, .invalidates = c->handler == cmd_invalidate};
@@ -557,6 +642,9 @@ bool hints_note_in(struct exec *x, int db, const struct command *c, const struct
     } else if (drops_groups(x, c, rq) && hints_cover(x->server, server_db(x->server, db), slice_of(""))) {
         group_hints_note(x->worker->links->hints->groups, db, rq, guard_for_failure(x));
         return true;
+    } else if (!is_planned_stop(x) && (d.write = failed_write_of(c, rq)).effect != WRITE_OUTDATES_NOTHING) {
+        keys_each(x, c, rq, note_key, &d);
+        return false;
     }
     return d.is_noted;
 }
@@ -618,13 +706,27 @@ void hints_script_fails(struct exec *x, const struct command *c, const struct re
         keys_each(x, c, rq, note_key_of_script, x);
 }
 
-/* Most failed sets are fills after a miss, and there are many of them in an outage. They must not take the
- * room of deletes. */
+void hints_note_outage_miss(struct exec *x, struct slice name)
+{
+    struct key key = store_key_in(x->store, x->db, name);
+
+    outage_misses_add(&x->worker->links->hints->misses, x, &key);
+}
+
+void hints_note_forwarded(struct exec *x, const struct key *key)
+{
+    struct outage_misses *misses = x->worker->links->hints->misses;
+
+    if (misses != NULL && key->data != NULL)
+        outage_misses_note_request(misses, x, key);
+}
+
 void hints_drop_old_value(struct exec *x, struct slice name)
 {
     struct slice words[3] = {slice_of("delete"), name, slice_of("noreply")};
-    struct hint *h =
-        hints_cover(x->server, x->db, name) ? hint_for_failure(x, x->session->db, name, BYTES_MAX / 4) : NULL;
+    struct hint *h = hints_cover(x->server, x->db, name)
+                         ? hint_for_failure(x, x->session->db, name, WRITE_REPLACES)
+                         : NULL;
     struct call_options o = {.kind = PEER_REQUEST,
                              .dialect = PEER_TEXT,
                              .db = (uint8_t)x->session->db,
@@ -636,10 +738,7 @@ void hints_drop_old_value(struct exec *x, struct slice name)
     bool is_sent = holder < ROUTE_HERE &&
                    call_begin(x->worker, holder, &(struct request){.argv = words, .argc = 3}, &o) != NULL;
 
-    if (h == NULL)
-        return;
-    h->is_of_set = true;
-    if (!is_sent)
+    if (h != NULL && !is_sent)
         enlist(h);
 }
 
@@ -658,19 +757,43 @@ struct hints *hints_new(struct worker *w)
     return all;
 }
 
+static void restore(void *arg, const struct saved_hint *h)
+{
+    struct hints *all = arg;
+
+    if (h->db >= all->worker->server->options.databases)
+        return;
+    if (h->kind == SAVED_HINT_KEY)
+        hints_add(all, h->db, h->name, h->guard);
+    else
+        group_hints_restore(all->groups, h);
+}
+
+void hints_restore(struct hints *all)
+{
+    if (!hints_file_take(&all->worker->server->options, restore, all))
+        hints_report_drop(all, "their file is damaged, or cannot be read");
+}
+
 void hints_free(struct hints **hints)
 {
     struct hints *all = *hints;
+    struct out records = {0};
 
     *hints = NULL;
-    group_hints_free(&all->groups);
+    group_hints_free(&all->groups, &records);
     timers_cancel(&all->worker->timers, &all->timer);
     for (struct bin *bin = all->filled; bin != NULL; bin = bin->next) {
         for (struct hint *h; (h = bin->hints) != NULL;) {
             unlist(bin, h);
-            drop(h, "this node stops");
+            hints_file_put(&records, &(struct saved_hint){SAVED_HINT_KEY, h->id[0], h->guard, name_of(h)});
+            end(h);
         }
     }
+    if ((records.len > 0 || records.failed) && !hints_file_append(&all->worker->server->options, &records))
+        hints_report_drop(all, "this node stops, and cannot write them beside a cluster-config-file");
+    out_free(&records);
+    free(all->misses);
     for (struct hint *h; (h = all->unconfirmed) != NULL;) {
         DL_DELETE(all->unconfirmed, h);
         hint_free(h);

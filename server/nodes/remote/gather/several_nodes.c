@@ -257,6 +257,8 @@ static void put_elsewhere(struct exec *x)
 
         if (g->whole != NULL)
             key = g->whole->argv[g->first_key + g->at * g->step];
+        if (p == NULL && g->plain && key.data != NULL)
+            hints_note_outage_miss(x, key);
         if (x->session->dialect == DIALECT_MEMCACHE)
             put_hit(x, p, key);
         else
@@ -307,7 +309,7 @@ static void hint_part(struct exec *x, struct gather *g, const struct command *co
 void several_nodes_hint(struct exec *x, struct gather *g, const struct command *command,
                         const struct request *rq, uint32_t first)
 {
-    if (!request_deletes(command, rq))
+    if (!request_deletes(command, rq) && command->asks != ASK_HOLDERS_OK)
         return;
     hint_part(x, g, command, rq, first, FROM_NOBODY);
     for (uint16_t i = 0; i < g->parts_len; i++) {
