@@ -220,6 +220,20 @@ has_plain_copies() { read_pages && [ "$(info packed_plain_copies_bytes)" -gt 100
     is 0 info packed_items
 }
 
+@test "corral pack-try reads all databases in proportion, or the one of its URL" {
+    start_node
+    fill 0 2000
+    is OK cli SWAPDB 0 2
+    seq 2000 | sed 's/.*/SADD set& x/' | cli -n 5 --pipe
+    run -0 corral pack-try "127.0.0.1:$PORT"
+    [[ $output =~ ^([0-9]+)" of "([0-9]+)" random keys are strings" ]]
+    ((100 * BASH_REMATCH[1] / BASH_REMATCH[2] >= 45 && 100 * BASH_REMATCH[1] / BASH_REMATCH[2] <= 55))
+    run -1 corral pack-try "redis://127.0.0.1:$PORT/5"
+    [[ $output == "Only 0 of "[1-9]* ]]
+    run -1 corral pack-try "redis://127.0.0.1:$PORT/0"
+    [[ $output == "Only 0 of 0 "* ]]
+}
+
 @test "corral pack-try counts each key once, and compares the memory only if the server has enough items" {
     ! sanitized || skip "the sanitizer's memory would count as items"
     start_node

@@ -15,7 +15,7 @@ start_redis() # [OPTION]...
 {
     needs redis-server
     choose_port PORT
-    redis-server --bind 127.0.0.1 --port "$PORT" --save '' "$@" >redis.log 2>&1 3>&- &
+    "${REDIS:-redis-server}" --bind 127.0.0.1 --port "$PORT" --save '' "$@" >redis.log 2>&1 3>&- &
     STARTED+=("$!")
     eventually cli PING
 }
@@ -249,6 +249,34 @@ delete last@2 0 0' rows
     not grep -e secret -e @3 trace.csv
     is 0 info keyspace_misses
     sim trace.csv --policies lru | grep '% of the bytes were not used during the recording. They expire within '
+}
+
+# From version 7.4 on, Redis answers SCAN slot by slot. $REDIS can name such a program.
+# bats test_tags=extended
+@test "the census of a Redis Cluster is fair to all slots and all nodes" {
+    local small bus
+
+    bus=$(free_port)
+    start_redis --cluster-enabled yes --cluster-port "$bus" --cluster-config-file small.conf
+    is OK cli CLUSTER ADDSLOTSRANGE 8192 16383
+    small=$PORT
+    PORT=$(free_port)
+    start_redis --cluster-enabled yes --cluster-port "$(free_port)" --cluster-config-file large.conf
+    is OK cli CLUSTER ADDSLOTSRANGE 0 8191
+    is OK cli CLUSTER MEET 127.0.0.1 "$small" "$bus"
+    is_up() { cli CLUSTER INFO | grep cluster_state:ok; }
+    eventually is_up
+    PORT=$small eventually is_up
+    each() { seq -f "$1" 10001 $((10000 + $2)) | cli --pipe; } # REQUEST COUNT
+    PORT=$small each 'SET {a}%g v' 3000
+    each 'SET {b}%g v' 3000 # this slot comes before that of {c}
+    each 'SET {c}%g v' 24000
+    start_recording "127.0.0.1:$PORT"
+    PORT=$small each 'GET {a}%g' 3000
+    eventually grep -q 'get,{a}13000' trace.csv
+    each 'GET {b}%g' 3000
+    stop_recording 'get,{b}13000'
+    fact unused | grep -E '^0\.(7[5-9]|8[0-4]|8$)'
 }
 
 @test "the keys of two databases are looked up together" {

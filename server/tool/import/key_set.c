@@ -15,7 +15,7 @@ struct key_set {
     } id;
 };
 
-void key_set_add(struct key_set **set, int db, struct slice name)
+bool key_set_add(struct key_set **set, int db, struct slice name)
 {
     size_t id_len = sizeof db + name.len;
     struct key_set *member = must_have(malloc(sizeof *member + name.len)), *before;
@@ -25,10 +25,11 @@ void key_set_add(struct key_set **set, int db, struct slice name)
     HASH_FIND(hh, *set, &member->id, id_len, before);
     if (before != NULL) {
         free(member);
-        return;
+        return false;
     }
     HASH_ADD_KEYPTR(hh, *set, &member->id, id_len, member);
     must_have(member->hh.tbl);
+    return true;
 }
 
 size_t key_set_oldest(const struct key_set *set, size_t most, int *db, struct slice *names)

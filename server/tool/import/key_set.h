@@ -9,8 +9,8 @@
 /* An empty set is a null pointer. */
 struct key_set;
 
-/* Ends the program if there is not enough memory. */
-void key_set_add(struct key_set **set, int db, struct slice name);
+/* Returns false if the set has the name already. Ends the program if there is not enough memory. */
+bool key_set_add(struct key_set **set, int db, struct slice name);
 /* Returns the oldest names, at most `most`, all of the same database. They are valid until they are
  * dropped. */
 size_t key_set_oldest(const struct key_set *set, size_t most, int *db, struct slice *names);

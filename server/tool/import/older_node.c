@@ -3,35 +3,23 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 
-static long long stat_of(const char *stats, const char *line)
-{
-    const char *at = strstr(stats, line);
-
-    return at != NULL ? atoll(at + strlen(line)) : 0;
-}
+#include "server/tool/sample/memcached_reader.h"
 
 /* Only the memcached port counts the requests of memcached clients. Behind a port mapping, another server may
  * answer there, so the process id must match. */
 static bool has_memcached_values(const struct side *source, const redisReply *info)
 {
-    const struct timeval max_wait = {.tv_sec = 5};
-    int port = (int)figure(info, "memcache_port");
-    const char *host = source->node.host != NULL ? source->node.host : "127.0.0.1";
-    redisContext *link = port != 0 ? redisConnectWithTimeout(host, port, max_wait) : NULL;
-    char stats[16 * 1024] = "";
-    size_t len = 0;
-    ssize_t got;
+    struct node node = {.host = source->node.host != NULL ? source->node.host : "127.0.0.1",
+                        .port = (int)figure(info, "memcache_port"),
+                        .tls = TLS_NEVER};
+    char text[MEMCACHED_STATS_MAX];
+    const redisReply stats = {.str = text};
+    bool has_answered = node.port != 0 && try_link(&node) && memcached_stats(&node, text);
 
-    if (link != NULL && link->err == 0 && redisSetTimeout(link, max_wait) == REDIS_OK &&
-        send(link->fd, "stats\r\nquit\r\n", 13, MSG_NOSIGNAL) == 13) {
-        while ((got = recv(link->fd, stats + len, sizeof stats - 1 - len, 0)) > 0)
-            len += (size_t)got;
-    }
-    redisFree(link);
-    return stat_of(stats, "STAT pid ") == (long long)figure(info, "process_id") &&
-           stat_of(stats, "STAT cmd_set ") > 0;
+    redisFree(node.link);
+    return has_answered && figure(&stats, "pid") == figure(info, "process_id") &&
+           figure(&stats, "cmd_set") > 0;
 }
 
 static bool reply_has(struct side *source, const char *command, const char *word, const char *text)

@@ -1,8 +1,10 @@
 /* census_redis.c - draws the keys of a census at Redis or Corral. A SCAN goes by the hashes of the keys, so
- * its beginning is a fair sample. RANDOMKEY prefers some keys, and repeats them. */
+ * its beginning is a fair sample. RANDOMKEY prefers some keys, and repeats them. But a node of a Redis
+ * Cluster answers SCAN slot by slot, so RANDOMKEY is used there, unless the census takes all keys. */
 #include <math.h>
 #include <stdlib.h>
 
+#include "server/tool/import/key_set.h"
 #include "server/tool/record/record_census.h"
 #include "server/tool/record/record_packing.h"
 
@@ -12,7 +14,7 @@ struct source {
     struct census *census;
     redisContext *link;
     enum record_server server;
-    bool may_read;
+    bool may_read, scans_by_slot;
     unsigned db;
 };
 
@@ -178,13 +180,50 @@ static unsigned long long count_page(const struct source *s, unsigned long long 
     return cursor;
 }
 
-static void count_database(const struct source *s, size_t keys)
+/* Draws so many times, and counts each key only once. */
+static void count_random_keys(const struct source *s, size_t draws)
+{
+    struct key_set *drawn = NULL;
+
+    for (size_t count = 0; draws > 0 && census_pace(s->census, count); draws -= count) {
+        redisReply *names[BATCH], *name;
+        size_t found = 0;
+
+        count = draws < BATCH ? draws : BATCH;
+        for (size_t i = 0; i < count; i++)
+            redisAppendCommand(s->link, "RANDOMKEY");
+        for (size_t i = 0; i < count; i++) {
+            if ((name = next_reply(s, REDIS_REPLY_STRING)) != NULL &&
+                key_set_add(&drawn, 0, (struct slice){(uint8_t *)name->str, name->len}))
+                names[found++] = name;
+            else
+                freeReplyObject(name);
+        }
+        count_batch(s, names, found);
+        while (found > 0)
+            freeReplyObject(names[--found]);
+    }
+    key_set_free(&drawn);
+}
+
+/* Returns how many draws bring about this number of different keys. So a small node, whose keys repeat more
+ * often, gets its share of the census, too. */
+static size_t draws_for(size_t keys, double held)
+{
+    return (size_t)(-held * log1p(-fmin((double)keys / held, 0.9)));
+}
+
+static void count_database(const struct source *s, size_t keys, double held)
 {
     unsigned long long cursor = 0;
 
     redisAppendCommand(s->link, "SELECT %u", s->db);
     if (!is_accepted(s) && s->db != 0)
         return;
+    if (s->scans_by_slot && held > (double)keys) {
+        count_random_keys(s, draws_for(keys, held));
+        return;
+    }
     while (keys > 0 && (cursor = count_page(s, cursor, &keys)) != 0)
         ;
 }
@@ -197,13 +236,14 @@ void census_of_redis(struct census *census, struct node *node, enum record_serve
     double held, all;
 
     redisAppendCommand(s.link, "CLIENT NO-TOUCH ON"); /* Redis has this since 7.2 */
-    redisAppendCommand(s.link, "INFO keyspace");
+    redisAppendCommand(s.link, "INFO");
     s.may_read = is_accepted(&s) && may_read;
     if ((info = next_reply(&s, REDIS_REPLY_STRING)) == NULL)
         return;
+    s.scans_by_slot = server == RECORD_REDIS && figure(info, "cluster_enabled") > 0;
     all = keys_held(info, "keys=");
     for (const char *line = info->str; (line = strstr(line, "\ndb")) != NULL; line++)
         if (sscanf(line, "\ndb%u:keys=%lf", &s.db, &held) == 2 && held > 0 && held <= all)
-            count_database(&s, (unsigned)lround(keys * held / all));
+            count_database(&s, (unsigned)lround(keys * held / all), held);
     freeReplyObject(info);
 }

@@ -6,6 +6,7 @@
 #include "server/base/clock.h"
 #include "server/pack/sample.h"
 #include "server/tool/record/record_packing.h"
+#include "server/tool/sample/memcached_reader.h"
 
 enum { CENSUS_KEYS = 6000, CENSUS_MS_MAX = 30000, BYTES_PER_S = 8 << 20, ITEM_HEADER_BYTES = 10 };
 
@@ -56,6 +57,25 @@ void census_add(struct census *c, const struct traffic_event *item)
     }
 }
 
+static bool add_memcached_item(void *census, const struct memcached_item *item)
+{
+    census_add(census, &(struct traffic_event){.op = TRAFFIC_SET,
+                                               .key = item->key,
+                                               .value = item->value,
+                                               .size = item->key.len + item->value_len,
+                                               .ttl_ms = UINT64_C(1000) * item->ttl_s});
+    return census_pace(census, 1);
+}
+
+/* Hash tags can put most keys on one node, so each node gives keys in proportion to its size. */
+static unsigned keys_to_draw(const struct record_probe *probe, const struct recording_facts *facts)
+{
+    const struct record_history *history = &record_probe_result(probe)->history;
+    double share = facts->keys > 0 ? history->at[history->len - 1].keys / facts->keys : 1 / facts->nodes;
+
+    return (unsigned)ceil(CENSUS_KEYS * fmin(share, 1));
+}
+
 static void sum_up(const struct census *c, struct recording_facts *facts)
 {
     double packed = c->tried_bytes > 0 && c->bytes_read > 0 ? c->packed_bytes / c->tried_bytes : 0;
@@ -72,7 +92,6 @@ static void sum_up(const struct census *c, struct recording_facts *facts)
 
 void record_census(const struct recorder *r, struct recording_facts *facts)
 {
-    unsigned each = (unsigned)ceil(CENSUS_KEYS / facts->nodes);
     struct census c = {.file = r->setup.file,
                        .packing = r->packs ? record_packing_new() : NULL,
                        .start_ms = clock_ticks_ms(),
@@ -80,11 +99,13 @@ void record_census(const struct recorder *r, struct recording_facts *facts)
 
     for (size_t i = 0; i < r->count; i++) {
         struct node *node = record_probe_node(r->streams[i].probe);
+        unsigned keys = keys_to_draw(r->streams[i].probe, facts);
+        char ignored[VALUE_MAX];
 
         if (r->setup.server == RECORD_MEMCACHED)
-            census_of_memcached(&c, node, each);
+            (void)memcached_sample(*node, keys, add_memcached_item, &c, ignored);
         else if (!r->streams[i].is_replica) /* with origins, a read might load a key that has just expired */
-            census_of_redis(&c, node, r->setup.server, facts->origins == 0, each);
+            census_of_redis(&c, node, r->setup.server, facts->origins == 0, keys);
     }
     if (c.keys > 0)
         sum_up(&c, facts);

@@ -13,13 +13,12 @@
  * have stopped. If a server refuses, the census is smaller or empty. */
 void record_census(const struct recorder *, struct recording_facts *);
 
-/* ---- for census_redis.c and census_memcached.c ---- */
+/* ---- for census_redis.c ---- */
 
 struct census;
 
-/* Each function draws up to `keys` keys of one node. */
+/* Draws up to `keys` keys of one node. */
 void census_of_redis(struct census *, struct node *, enum record_server, bool may_read, unsigned keys);
-void census_of_memcached(struct census *, struct node *, unsigned keys);
 
 /* Waits as long as so many keys and their values may take. Returns false if the census has taken too long. */
 bool census_pace(struct census *, size_t keys);

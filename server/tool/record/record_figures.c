@@ -1,30 +1,8 @@
 #include "server/tool/record/record_figures.h"
 
 #include <math.h>
-#include <unistd.h>
 
-/* Changes the lines "STAT name value" into "name:value", so that they can be read like INFO. */
-static bool ask_stats(struct node *node, char *text, size_t room)
-{
-    size_t len = 0;
-    ssize_t got = dprintf(node->link->fd, "stats\r\n");
-    char *to = text;
-
-    text[0] = '\0';
-    while (got > 0 && strstr(text, "END\r\n") == NULL && strstr(text, "ERROR") == NULL) {
-        got = read(node->link->fd, text + len, room - 1 - len);
-        len += got > 0 ? (size_t)got : 0;
-        text[len] = '\0';
-    }
-    if (strstr(text, "END\r\n") == NULL)
-        return false;
-    for (const char *at = text; *at != '\0'; at++) {
-        at += strncmp(at, "STAT ", 5) == 0 && at[5] != '\0' ? 5 : 0;
-        *to++ = *at == ' ' ? ':' : *at;
-    }
-    *to = '\0';
-    return true;
-}
+#include "server/tool/sample/memcached_reader.h"
 
 /* The log shows all these commands as reads. gat counts as touch. */
 static double lookups(const redisReply *stats, const char *outcome)
@@ -42,12 +20,11 @@ static double lookups(const redisReply *stats, const char *outcome)
 
 static bool ask_memcached(struct node *node, struct record_figures *f, char why[VALUE_MAX])
 {
-    char text[32 * 1024];
+    char text[MEMCACHED_STATS_MAX];
     const redisReply stats = {.str = text};
 
-    if (!ask_stats(node, text, sizeof text)) {
-        snprintf(why, VALUE_MAX, "%.*s", VALUE_MAX - 1,
-                 text[0] != '\0' ? strtok(text, "\r") : "it does not answer stats");
+    if (!memcached_stats(node, text)) {
+        snprintf(why, VALUE_MAX, "%.*s", VALUE_MAX - 1, text[0] != '\0' ? text : "it does not answer stats");
         return false;
     }
     *f = (struct record_figures){

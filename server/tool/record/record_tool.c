@@ -13,7 +13,7 @@
 #include "server/tool/import/must.h"
 #include "server/tool/node_list.h"
 #include "server/tool/record/record_census.h"
-#include "server/tool/server_sample.h"
+#include "server/tool/sample/server_sample.h"
 
 /* ---- connecting ---- */
 

@@ -1,8 +1,8 @@
-#include "server/tool/pack_try.h"
+#include "server/tool/sample/pack_try.h"
 
 #include <stdio.h>
 
-#include "server/tool/server_sample.h"
+#include "server/tool/sample/server_sample.h"
 
 enum {
     OVERHEAD = 22, /* bytes that Corral needs for an item besides its key and value, when memory is full */
