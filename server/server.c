@@ -156,11 +156,14 @@ static bool open_signals(struct server *server)
 
 /* ---- starting ---- */
 
-static void fit_maxclients(struct options *o, unsigned workers)
+/* Call it when all ports are open, and the origins are known. */
+static void fit_maxclients(struct server *server)
 {
-    int allowed = file_limit_clients(o, workers);
+    struct options *o = &server->options;
+    int allowed;
 
-    if (allowed >= o->maxclients)
+    (void)file_limit_reserve(FILES_OF_LISTENERS, server->listeners_len);
+    if ((allowed = file_limit_clients(o, server->workers_len)) >= o->maxclients)
         return;
     log_event(LOG_LEVEL_WARNING, "maxclients_lowered",
               "from=%d to=%d: the limit of open files is too low; raise it with ulimit -n", o->maxclients,
@@ -351,7 +354,7 @@ static bool build(struct server *server, char *err, size_t err_len)
     snprintf(err, err_len, "out of memory or file descriptors");
     fit_maxmemory(&server->options);
     workers = fit_threads(&server->options);
-    fit_maxclients(&server->options, workers);
+    (void)file_limit_clients(&server->options, workers); /* the workers may need a higher limit */
     for (unsigned i = 0; i < STORE_DATABASES_MAX; i++)
         atomic_init(&server->databases[i], (uint8_t)i);
     return users_open(server, err, err_len) && open_memcache(server, err, err_len) &&
@@ -396,8 +399,10 @@ struct server *server_new(struct options *options)
     pthread_mutex_init(&server->baseline.lock, NULL);
     pthread_mutex_init(&server->routes_lock, NULL);
     make_run_id(server->run_id);
-    if (build(server, err, sizeof err))
+    if (build(server, err, sizeof err)) {
+        fit_maxclients(server);
         return server;
+    }
     fprintf(stderr, "corrald: %s\n", err);
     server_free(&server);
     return NULL;

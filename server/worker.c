@@ -27,6 +27,7 @@
 #include "server/nodes/inbound/inbound.h"
 #include "server/net/adopt.h"
 #include "server/net/conn.h"
+#include "server/net/file_limit.h"
 #include "server/net/group_io.h"
 #include "server/net/handshakes.h"
 #include "server/net/listener.h"
@@ -340,6 +341,7 @@ static void worker_tick(struct worker *w)
         batch_trim(w->batch);
     }
     socket_memory_tick(w);
+    file_limit_tick(w);
     moving_tick(w);
     sentinel_tick(w);
     move_tick(w);

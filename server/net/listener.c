@@ -19,6 +19,7 @@
 #include "server/net/adopt.h"
 #include "server/net/certificates.h"
 #include "server/net/conn.h"
+#include "server/net/file_limit.h"
 #include "server/net/listener_inside.h"
 #include "server/tls/channel.h"
 #include "server/tls/identity.h"
@@ -149,10 +150,21 @@ static void turn_away(struct listener *l, int fd, const struct refusal *refusal)
 
 /* Clients at a Unix socket may use some connections above maxclients. Root and the user of the node may use
  * as many again, because an application may use the Unix socket, too. */
-static uint32_t client_limit(const struct listener *l, enum standing standing)
+static bool has_reached(const struct listener *l, enum standing standing, uint32_t limit)
 {
-    return (uint32_t)option_live(&l->server->options, maxclients) + (l->family == AF_UNIX ? KEPT_PLACES : 0) +
-           (standing == STANDING_OWNER ? KEPT_PLACES : 0);
+    return atomic_load_explicit(&l->server->clients, memory_order_relaxed) >=
+           limit + (l->family == AF_UNIX ? KEPT_PLACES : 0) + (standing == STANDING_OWNER ? KEPT_PLACES : 0);
+}
+
+static void say_failed(struct listener *l, int why)
+{
+    int64_t now = l->acceptor->ticks_ms;
+
+    if (now >= l->next_log_ms) {
+        l->next_log_ms = now + LOG_MS;
+        log_event(LOG_LEVEL_WARNING, "accept_failed",
+                  "reason=\"%s\": raise the limit of open files, or lower maxclients", strerror(why));
+    }
 }
 
 /* Returns NULL if the client may connect. Only one thread at a time adds clients, so the limits are never
@@ -164,8 +176,13 @@ static const struct refusal *refusal_for(struct listener *l, const char *remote,
     struct counters *counters = &l->acceptor->counters;
     uint32_t per_address = (uint32_t)option_live(&server->options, maxclients_per_address);
 
-    if (atomic_load_explicit(&server->clients, memory_order_relaxed) >= client_limit(l, standing)) {
+    if (has_reached(l, standing, (uint32_t)option_live(&server->options, maxclients))) {
         counter_add(counters, connections_rejected, 1);
+        return &too_many;
+    }
+    if (has_reached(l, standing, file_limit_clients_now(l->acceptor))) {
+        counter_add(counters, no_file_rejected, 1);
+        say_failed(l, EMFILE);
         return &too_many;
     }
     if (option_live(&server->options, protected_mode) && standing == STANDING_REMOTE &&
@@ -286,23 +303,12 @@ static void pause_accepting(struct listener *l)
         l->server->spare_fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
 }
 
-static void say_failed(struct listener *l, int why)
-{
-    int64_t now = l->acceptor->ticks_ms;
-
-    if (now >= l->next_log_ms) {
-        l->next_log_ms = now + LOG_MS;
-        log_event(LOG_LEVEL_WARNING, "accept_failed",
-                  "reason=\"%s\": raise the limit of open files, or lower maxclients", strerror(why));
-    }
-}
-
 /* Handles a failure of accept(). Returns true if the caller should continue to accept. */
 static bool go_on_after(struct listener *l, int why)
 {
     if (why == EINTR || why == ECONNABORTED)
         return true;
-    if (why == EMFILE || why == ENFILE) {
+    if ((why == EMFILE || why == ENFILE) && l->dialect != DIALECT_PEER) {
         int still = turn_away_without_file(l);
 
         if (still == EAGAIN)
@@ -310,8 +316,8 @@ static bool go_on_after(struct listener *l, int why)
         say_failed(l, why);
         if (still == 0)
             return true;
-    } else if (why == ENOBUFS || why == ENOMEM) {
-        say_failed(l, why);
+    } else if (why == EMFILE || why == ENFILE || why == ENOBUFS || why == ENOMEM) {
+        say_failed(l, why); /* a link waits, because idle clients may soon make room for it */
     } else {
         return false;
     }
@@ -330,7 +336,10 @@ static void take_some(struct listener *l, struct worker *acceptor)
 
         if (fd >= 0 && l->dialect == DIALECT_PEER) {
             welcome_link(l, fd, &peer);
-            continue;
+            if (!file_limit_is_near(fd))
+                continue;
+            pause_accepting(l); /* the workers have yet to close strangers or idle clients */
+            return;
         }
         if (fd >= 0) {
             welcome(l, fd, &peer);

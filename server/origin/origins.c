@@ -8,6 +8,7 @@
 #include "server/base/check.h"
 #include "server/base/glob.h"
 #include "server/core/state.h"
+#include "server/net/file_limit.h"
 #include "server/nodes/control/routes.h"
 #include "server/origin/origins_inside.h"
 #include "server/origin/writes.h"
@@ -141,6 +142,18 @@ static bool guards_in_cluster(const struct server *server, const struct origin_r
     return guards && server->options.cluster_enabled;
 }
 
+/* An HTTP origin may need a connection for each request. The requests to other origins share one. */
+static void reserve_files(struct server *server, const struct origin_rules *rules)
+{
+    enum { OF_ORIGIN = 4 }; /* also for DNS, and for a connection that is being replaced */
+    uint32_t wanted = 0;
+
+    for (const struct origin_rule *rule = rules->rules; rule < rules->rules + rules->len; rule++)
+        wanted += OF_ORIGIN + (rule->kind == ORIGIN_HTTP ? (uint32_t)rule->in_flight : 0);
+    (void)file_limit_reserve(FILES_OF_ORIGINS, wanted);
+    (void)file_limit_clients(&server->options, server->workers_len);
+}
+
 static const char *apply(struct server *server)
 {
     static _Thread_local char err[OPTION_ERROR_MAX];
@@ -160,6 +173,8 @@ static const char *apply(struct server *server)
     pthread_mutex_lock(&os->lock);
     why = replace_all(os, rules);
     pthread_mutex_unlock(&os->lock);
+    if (why == NULL)
+        reserve_files(server, rules);
     if (why == NULL && rules->len > 0)
         atomic_fetch_or(&server->modes, SERVER_ORIGINS);
     else if (why == NULL)

@@ -14,6 +14,7 @@
 #include "server/core/state.h"
 #include "server/herd/advice.h"
 #include "server/nodes/control/control.h"
+#include "server/net/file_limit.h"
 #include "server/net/listener.h"
 #include "server/web/http_library.h"
 #include "server/web/own_client.h"
@@ -21,9 +22,11 @@
 #include "server/web/metrics.h"
 
 enum {
-    CONNECTIONS_MAX = 128,
-    /* so that a single client cannot use up the connections for health checks */
-    ADDRESS_CONNECTIONS_MAX = 32,
+    CONNECTIONS_MAX = 128, /* for each address of the node, unless the limit of open files is low */
+    CONNECTIONS_MIN = 8,
+    /* One client gets only this part of them, so that it cannot use up the connections for health checks. */
+    ADDRESS_PART = 4,
+    FILES_OF_DAEMON = 5, /* its socket, epoll and eventfd, and the two ends of own_client() */
     CONNECTION_SECONDS = 10,
     /* How often to try to enter the gate while a script runs alone. Each try takes ten milliseconds, and
      * health checks wait, too. */
@@ -44,6 +47,7 @@ struct web {
     /* the first `started` sockets each have a daemon, which also closes the socket */
     struct MHD_Daemon **daemons;
     size_t len, started;
+    unsigned connections_max; /* of each daemon */
     _Atomic bool serves;
     _Atomic bool was_ready;
     _Atomic int64_t has_share_ms; /* when /readyz first found that the node has its share; 0: not yet */
@@ -277,6 +281,16 @@ static bool open_at(struct web *web, const struct bind_address *a, const struct 
     return why == EADDRNOTAVAIL || why == EAFNOSUPPORT;
 }
 
+static void reserve_files(struct web *web)
+{
+    uint32_t daemons = (uint32_t)web->len,
+             each =
+                 file_limit_reserve(FILES_OF_HTTP, daemons * (CONNECTIONS_MAX + FILES_OF_DAEMON)) / daemons;
+
+    web->connections_max =
+        each > CONNECTIONS_MIN + FILES_OF_DAEMON ? each - FILES_OF_DAEMON : CONNECTIONS_MIN;
+}
+
 bool web_open(struct server *server, char *err, size_t err_len)
 {
     const struct options *o = &server->options;
@@ -298,7 +312,10 @@ bool web_open(struct server *server, char *err, size_t err_len)
     for (size_t i = 0; i < list.len && ok; i++)
         ok = list.addresses[i].at.ss_family == AF_UNSPEC || open_at(web, &list.addresses[i], o, err, err_len);
     bind_free(&list);
-    return ok && web->len > 0;
+    if (!ok || web->len == 0)
+        return false;
+    reserve_files(web);
+    return true;
 }
 
 bool web_start(struct server *server)
@@ -309,7 +326,7 @@ bool web_start(struct server *server)
         web->daemons[web->started] = mhd.start_daemon(
             MHD_USE_INTERNAL_POLLING_THREAD | MHD_USE_EPOLL, 0, NULL, NULL, handle, server,
             MHD_OPTION_LISTEN_SOCKET, web->sockets[web->started], MHD_OPTION_CONNECTION_LIMIT,
-            (unsigned)CONNECTIONS_MAX, MHD_OPTION_PER_IP_CONNECTION_LIMIT, (unsigned)ADDRESS_CONNECTIONS_MAX,
+            web->connections_max, MHD_OPTION_PER_IP_CONNECTION_LIMIT, web->connections_max / ADDRESS_PART,
             MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)CONNECTION_SECONDS, MHD_OPTION_END);
         if (web->daemons[web->started] == NULL)
             return false;

@@ -193,3 +193,18 @@ big_buffer_seen()
     [[ $( (printf 'set a 0 0 60000\r\n'; head -c 5000 /dev/zero) | nc -N -w 60 127.0.0.1 "$MC_PORT") == \
         *"CLIENT_ERROR unauthenticated"* ]]
 }
+
+@test "idle clients leave files for an origin and for a backup" {
+    needs python3
+    needs prlimit
+    needs_web
+    python3 "$BATS_TEST_DIRNAME/links/few_files.py" node
+}
+
+# bats test_tags=extended
+@test "idle clients at all ports leave files for the links, also for those of a new node with more threads" {
+    needs python3
+    needs prlimit
+    needs_web
+    python3 "$BATS_TEST_DIRNAME/links/few_files.py" cluster
+}

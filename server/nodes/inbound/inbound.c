@@ -10,6 +10,7 @@
 #include "server/base/log.h"
 #include "server/core/clients.h"
 #include "server/core/state.h"
+#include "server/net/file_limit.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/handover/handover.h"
 #include "server/nodes/remote/ask/key_places.h"
@@ -416,12 +417,19 @@ static void follow_keys(struct worker *w)
     }
 }
 
+static bool has_too_many_strangers(const struct worker *w)
+{
+    uint32_t strangers = w->links->inbound->strangers_len;
+
+    return strangers > 0 && (strangers > (uint32_t)option_live(w->exec.options, cluster_strangers_max) ||
+                             strangers > file_limit_strangers(w));
+}
+
 void inbound_turn(struct worker *w)
 {
-    uint32_t most = (uint32_t)option_live(w->exec.options, cluster_strangers_max);
     uint64_t demands = link_demands(w->server);
 
-    while (w->links->inbound->strangers_len > most) {
+    while (has_too_many_strangers(w)) {
         counter_add(w->exec.counters, link_rejected, 1);
         conn_close(w->links->inbound->strangers->link);
     }
