@@ -107,11 +107,14 @@ enum peer_knows {
     PEER_KNOWS_LOADS = 1 << 13, /* a MOVE also brings the open loads of its keys */
     PEER_KNOWS_COUNTS = 1 << 14,
     /* it obeys PEER_GUARDED, and a MOVE brings the ages of locks */
-    PEER_KNOWS_GUARDS = 1 << 15 /* the next feature takes the next bit */
+    PEER_KNOWS_GUARDS = 1 << 15,
+    /* as a home and as a standby, it knows hosts for scripts (handover/joint/hosting.h) */
+    PEER_KNOWS_SCRIPT_HOSTS = 1 << 16 /* the next feature takes the next bit */
 };
 /* The features of this version. */
 enum {
-    PEER_FEATURES = PEER_KNOWS_BASICS | PEER_KNOWS_LOADS | PEER_KNOWS_GUARDS | PEER_KNOWS_ROUNDS
+    PEER_FEATURES =
+        PEER_KNOWS_BASICS | PEER_KNOWS_LOADS | PEER_KNOWS_GUARDS | PEER_KNOWS_ROUNDS | PEER_KNOWS_SCRIPT_HOSTS
 #define MESSAGE(name, kind, needs, ...) | (needs)
 #include "protocol/messages.def"
 };

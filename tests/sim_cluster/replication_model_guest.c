@@ -3,6 +3,9 @@
  * The key can leave its home three times. Questions and confirmations of all its stays arrive at any later
  * time, also repeatedly, or never. At any time, the joint node can stop serving its guest and retain it.
  *
+ * "The joint node" also stands for another node whose script borrows the key, and "granule 0" for the granule
+ * of its host. Such a node makes a host when it needs one, so its standby learns of that host later.
+ *
  * A fault is the end of the home or of the joint node, with or without a standby, or a home that gives the
  * key up. A standby takes the place of its holder, and has a standby of its own. As long as a standby takes
  * over after each fault, the key must be able to come home, and the joint node to remove its note.
@@ -35,7 +38,11 @@
     X(GIVES_IN_DOUBT, "the joint node transfers granule 0 soon after a crash or a failed move")              \
     X(GIVES_GUESTS, "the joint node transfers granule 0 while it has the note of a guest")                   \
     X(DROPS_ORPHAN, "the joint node drops a guest whose grant is void")                                      \
-    X(SERVES_ORPHAN, "the joint node serves a retained guest again when it gets a new grant")
+    X(SERVES_ORPHAN, "the joint node serves a retained guest again when it gets a new grant")                \
+    X(UNKNOWN_HOST, "a script borrows the key before the standby knows its host")                            \
+    X(REPLACES_USED, "a node replaces a host for scripts that has a guest")                                  \
+    X(REPLACES_IN_DOUBT, "a node replaces a host for scripts soon after a failed move")                      \
+    X(ASKS_OTHER_GRANULE, "the home asks the holder of another granule than that of the host")
 enum { MISTAKES(MISTAKE_NAME) };
 
 enum { STAYS = 3 };
@@ -64,6 +71,7 @@ struct visit {
     enum __attribute__((packed)) { NO_QUESTION, AWAITED, ABANDONED, OF_LOST_HOST } question;
     struct answer join, back;
     bool join_has_grant;
+    bool host_is_new; /* the standby has no manifest with the present host yet */
     bool may_be_lost;
 };
 
@@ -89,7 +97,7 @@ static bool joint_settles(void *state, unsigned variant)
     (void)variant;
     v->joints_standby = v->joint;
     v->got |= (uint8_t)(1U << v->joint.stay & ~1U);
-    v->back.is_withheld = false;
+    v->back.is_withheld = v->host_is_new = false;
     return true;
 }
 
@@ -114,7 +122,7 @@ static bool joint_asks(void *state, unsigned variant)
     struct visit *v = state;
 
     (void)variant;
-    if (v->waits || v->guest_is_served || v->stays == STAYS)
+    if (v->waits || v->guest_is_served || v->stays == STAYS || (v->host_is_new && v->mistake != UNKNOWN_HOST))
         return false;
     v->question = AWAITED;
     return v->waits = true;
@@ -183,7 +191,7 @@ static bool joint_returns(void *state, unsigned variant)
     if (stay > v->stays)
         return false;
     v->back = (struct answer){.stay = stay, .is_withheld = true};
-    if (v->lost_stays >> stay & 1) {
+    if ((v->lost_stays >> stay & 1) || v->mistake == ASKS_OTHER_GRANULE) {
         v->back.says = NOT_THE_HOST;
     } else if (v->joint.stay == stay) {
         v->back.says = ITEM;
@@ -251,6 +259,27 @@ static void take_new_host(struct visit *v)
     v->lost_stays = (uint8_t)((2U << v->stays) - 2);
     if (v->question != NO_QUESTION)
         v->question = OF_LOST_HOST;
+    v->host_is_new = true;
+}
+
+static bool is_in_doubt(const struct visit *v)
+{
+    return v->question != NO_QUESTION || v->home.stay != 0 || v->homes_standby.stay != 0;
+}
+
+/* Unlike after a transfer, the node keeps its standby, which may still have the note of an earlier guest. */
+static bool host_is_replaced(void *state, unsigned variant)
+{
+    struct visit *v = state;
+
+    (void)variant;
+    if (v->waits || (v->joint.stay != 0 ? v->mistake != REPLACES_USED
+                                        : is_in_doubt(v) && v->mistake != REPLACES_IN_DOUBT))
+        return false;
+    v->joint = (struct share){0};
+    v->guest_is_served = false;
+    take_new_host(v);
+    return true;
 }
 
 /* Another node serves granule 0 from now on, with what its standby has. */
@@ -268,11 +297,10 @@ static void change_joint(struct visit *v, struct share share, bool new_host)
 static bool joint_gives(void *state, unsigned variant)
 {
     struct visit *v = state;
-    bool is_in_doubt = v->question != NO_QUESTION || v->home.stay != 0 || v->homes_standby.stay != 0;
 
     (void)variant;
     if (v->waits ||
-        (v->joint.stay != 0 ? v->mistake != GIVES_GUESTS : is_in_doubt && v->mistake != GIVES_IN_DOUBT))
+        (v->joint.stay != 0 ? v->mistake != GIVES_GUESTS : is_in_doubt(v) && v->mistake != GIVES_IN_DOUBT))
         return false;
     change_joint(v, (struct share){0}, true);
     return true;
@@ -283,7 +311,7 @@ static bool joint_ends(void *state, unsigned has_standby)
     struct visit *v = state;
 
     if (has_standby)
-        change_joint(v, v->joints_standby, v->mistake == STANDBY_NEW_HOST);
+        change_joint(v, v->joints_standby, v->host_is_new || v->mistake == STANDBY_NEW_HOST);
     else
         change_joint(v, (struct share){0}, v->mistake != SAME_HOST);
     v->may_be_lost = v->may_be_lost || !has_standby;
@@ -366,6 +394,7 @@ static const struct model_step steps[] = {
     {joint_drops, 1, "the joint node hears that the key is not away", false},
     {grant_ends, 1, "the grant becomes void", false},
     {joint_gives, 1, "the joint node transfers granule 0", false},
+    {host_is_replaced, 1, "the node takes another host for scripts", false},
     {joint_ends, 2, "the joint node ends without (0) or with (1) a standby", true},
     {home_ends, 2, "the home ends without (0) or with (1) a standby", true},
     {home_gives_up, 1, "the home gives the key up", true},

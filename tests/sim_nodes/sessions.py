@@ -87,8 +87,6 @@ class Sessions(Callers):
         live, deleted = [new() for _ in range(KEYS)], collections.deque(maxlen=DELETED)
         while not self.over.wait(rng.uniform(0, PAUSE)):
             way = rng.choice([declared, undeclared, transaction] if rng.random() < travels else [plain, plain, script])
-            if way is undeclared and self.weather.declares_keys:
-                way = declared
             session, other = rng.sample(live, 2)
             kind = rng.choices([ADD, REMOVE, READ, "EXPIRE", DEL], [24, 6, 12, 2, 1])[0]
             if kind == READ:

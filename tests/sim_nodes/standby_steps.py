@@ -263,14 +263,9 @@ def crash_in_move(w):
         crash_in_join(w, w.random.choice(absent(w)))
 
 
-@contextlib.contextmanager
-def undisturbed(w):
-    """Avoids what leaves a node unprotected for a moment: a script that fetches an undeclared key to another node than
-    the joint one, or a node that was frozen or cut off and still takes others for dead."""
-    w.declares_keys = True
+def await_no_confusion(w):
+    """A node that was frozen or cut off still takes others for dead, which leaves it unprotected for a moment."""
     sleep(max([SETTLING] + [end + CONFUSED - now() for _, end in w.delays]))
-    yield
-    w.declares_keys = False
 
 
 def watch(w, kind, some, is_over):
@@ -286,9 +281,9 @@ def calm_move(w):
         w.stop([w.one()])
     else:
         old, new = w.nodes.running(), w.random.choice(absent(w))
-        with undisturbed(w):
-            w.start(new)
-            watch(w, JOIN, old, lambda: w.nodes.figures(new).get("granules_held", "0") != "0" and w.nodes.is_settled())
+        await_no_confusion(w)
+        w.start(new)
+        watch(w, JOIN, old, lambda: w.nodes.figures(new).get("granules_held", "0") != "0" and w.nodes.is_settled())
     if w.random.random() < 0.5:
         w.settle()
         crash_when_protected(w, w.one())
@@ -299,7 +294,8 @@ def calm_move(w):
 @standby_step
 def hiccup(w):
     holder = w.one()
-    with undisturbed(w), trouble(w):
+    await_no_confusion(w)
+    with trouble(w):
         standby, thaw = standby_of(w, holder), now() + SHORT
         w.say("  node %d, the standby of node %d, is frozen for %g s" % (standby, holder, SHORT))
         set_frozen(w, standby, 1)

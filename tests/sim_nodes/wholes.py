@@ -76,7 +76,7 @@ class Wholes(Callers):
                 self.run(self.play, self.caller(), write, name, [name + part for part in "abc"])
 
     def read(self, name, keys):
-        if self.reads_ahead and "{" in name and not self.weather.declares_keys:
+        if self.reads_ahead and "{" in name:
             return ["EVAL", READ_AHEAD, 0, name + "x", name + "y", *keys, name + "z"]
         return ["EVAL", READ, 3, *keys]
 
@@ -86,8 +86,6 @@ class Wholes(Callers):
                 in_place = self.plan.options.get("cluster-transactions") != "split" and call.rng.random() < 0.5
                 o = call(GET, name, *(reading_transaction(write, keys) if in_place else [self.read(name, keys)]))
                 self.history.append(o._replace(value=tuple(map(number_in, o.value))) if o.outcome == OK else o)
-                continue
-            if write is undeclared and self.weather.declares_keys:
                 continue
             number = next(self.numbers)
             o = call(SET, name, *write(keys, ("%d:" % number).ljust(call.rng.choice(SIZES), "x")))

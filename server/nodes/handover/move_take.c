@@ -445,7 +445,7 @@ static struct call *send_wrapped(struct worker *w, uint16_t member, struct move 
 
     o->kind = PEER_MOVE;
     o->flags = m->options.is_awaited ? PEER_AWAITED : 0;
-    if (m->options.host != 0) /* later, this node may have lost granule 0, and have it again */
+    if (m->options.host != 0) /* later, this node may have lost the host's granule, and have it again */
         o->silence_timeout_ms = (uint32_t)w->exec.options->cluster_lease_ms;
     call = call_room(w, member, MOVE_HEAD + (retains ? MOVE_UNCERTAIN + MOVE_HOST : 0U) + m->len, o, &to);
     if (to == NULL)
@@ -610,7 +610,9 @@ static void fail(struct move *m)
 /* A kept key that leaves its home for a former host is lost. */
 static bool has_lost_its_host(const struct move *m)
 {
-    return m->options.host != 0 && m->options.host != joint_keys_host(m->worker->server->joint_keys).own;
+    uint64_t host = m->options.host;
+
+    return host != 0 && host != joint_keys_host(m->worker->server->joint_keys, host_granule(host)).own;
 }
 
 /* Returns true if the donor may still have an answer for this move. */

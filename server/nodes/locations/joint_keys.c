@@ -10,11 +10,6 @@
 #include "server/base/check.h"
 #include "server/nodes/locations/tag_returns.h"
 
-uint64_t joint_keys_new_host(const struct joint_keys *j)
-{
-    return (XXH3_64bits_withSeed(&j->host.own, sizeof j->host.own, j->process) | 2) & ~UINT64_C(1);
-}
-
 struct joint_keys *joint_keys_new(void)
 {
     struct joint_keys *j = calloc(1, sizeof *j);
@@ -24,7 +19,7 @@ struct joint_keys *joint_keys_new(void)
     if (getrandom(&j->process, sizeof j->process, 0) != sizeof j->process)
         j->process = (uint64_t)(uintptr_t)j;
     j->process |= 1;
-    j->host.own = joint_keys_new_host(j);
+    j->hosts[0].own = joint_keys_new_host(j, 0);
     j->number = j->first_number = j->process >> 2; /* so the stays of different homes differ */
     pthread_mutex_init(&j->lock, NULL);
     return j;

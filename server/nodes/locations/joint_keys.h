@@ -21,13 +21,14 @@
  *     served by two nodes.
  *
  * (4) With the option standby, kept keys are *noted*. They are never given up, but asked back from whichever
- *     node serves granule 0 (joint/hosting.h).
+ *     node serves the granule of their host (joint/hosting.h).
  *
  * Any thread may call these functions. `db` is the store's number of a database. */
 #ifndef CORRAL_JOINT_KEYS_H
 #define CORRAL_JOINT_KEYS_H
 
 #include "cluster/node_id.h"
+#include "cluster/placement.h"
 #include "server/nodes/near/borrowed.h"
 #include "server/store/store.h"
 
@@ -97,6 +98,20 @@ struct joint_keys_grant {
     uint32_t ms;      /* length of the grant. 0: there is none */
 };
 
+/* Whether a stay has notes, and which kind of host. The number of a host tells its kind. */
+enum stay_kind { STAY_WITHOUT_NOTES, STAY_AT_JOINT_NODE, STAY_FOR_SCRIPT, STAY_KINDS };
+
+static inline enum stay_kind stay_kind_of(uint64_t host)
+{
+    return host == 0 ? STAY_WITHOUT_NOTES : host % 4 != 0 ? STAY_AT_JOINT_NODE : STAY_FOR_SCRIPT;
+}
+
+/* Returns the granule to whose items the guests of this host belong. */
+static inline unsigned host_granule(uint64_t host)
+{
+    return stay_kind_of(host) == STAY_FOR_SCRIPT ? host / 4 % GRANULES_DEFAULT : 0;
+}
+
 /* ---- at the home ---- */
 
 /* Grants the joint node `recipient` the use of all keys that it has or gets now. Returns false if this is not
@@ -141,12 +156,15 @@ void joint_keys_stays(struct joint_keys *joint_keys, uint8_t db, struct slice na
 void joint_keys_want_back(struct joint_keys *joint_keys, uint8_t db, struct slice name);
 size_t joint_keys_want_all_back(struct joint_keys *joint_keys,
                                 bool (*wanted)(void *arg, uint8_t db, struct slice name), void *arg);
+/* The same for the noted keys whose host's granule has different numbers in the two arrays. */
+void joint_keys_want_back_if_moved(struct joint_keys *joint_keys, const uint32_t *before,
+                                   const uint32_t *now);
 /* Visits up to `most` keys that have to be asked back from one node. Returns their number. `recipient` is set
  * before the first visit, and `process` identifies the process that got the keys. */
 struct joint_keys_back {
     struct node_id recipient;
     uint64_t process;
-    bool is_noted; /* set by the caller: visit noted keys. `process` is their host */
+    enum stay_kind kind; /* set by the caller. For noted keys, `process` is their host */
     /* Returns false if the key has to wait, or memory is short. */
     bool (*visit)(struct joint_keys_back *back, uint8_t db, struct slice name, uint64_t number);
 };
@@ -284,24 +302,46 @@ void joint_keys_look_through(struct joint_keys *joint_keys, unsigned most,
 size_t joint_keys_forget_some(struct joint_keys *joint_keys, bool (*lost)(void *arg, struct slice name),
                               void *arg);
 
-/* ---- the host of noted guests ---- */
+/* ---- the hosts of noted guests ---- */
 
+/* The hosts of one granule. */
 struct joint_keys_host {
-    uint64_t own;
+    uint64_t own;             /* 0, except for granule 0 and for that of the host for scripts */
     uint64_t adopted;         /* the dead host whose guests this node has taken over; 0: none */
     bool is_adopting;         /* not all of them are retained items yet */
     int64_t adopted_until_ms; /* their homes ask for them until then */
     int64_t stays_until_ms;   /* the same for the standbys of homes, after a question has failed */
-    unsigned questions;       /* the JOINs under way that name a host */
+    unsigned questions;       /* the JOINs under way that name a host of this granule */
+    uint32_t generation;      /* see joint_keys_follow_hosts() */
+    bool serves;
 };
-struct joint_keys_host joint_keys_host(struct joint_keys *joint_keys);
-void joint_keys_count_question(struct joint_keys *joint_keys, int more);
-/* Call it before new routes are published. `generation` is theirs for granule 0. If it has changed, the
- * noted guests are lost, and there is a new host. */
-void joint_keys_follow_host(struct joint_keys *joint_keys, uint32_t generation, bool serves);
-void joint_keys_host_stays(struct joint_keys *joint_keys, int64_t until_ms);
+struct joint_keys_host joint_keys_host(struct joint_keys *joint_keys, unsigned granule);
+void joint_keys_count_question(struct joint_keys *joint_keys, uint64_t host, int more);
+/* Call it before new routes are published, with their generation of each granule, and whether this node
+ * serves it. If a generation has changed, the hosts of that granule end, and their guests are lost. Granule 0
+ * then gets a new host. */
+void joint_keys_follow_hosts(struct joint_keys *joint_keys, const uint32_t *generations, const bool *serves,
+                             unsigned granules);
+void joint_keys_host_stays(struct joint_keys *joint_keys, uint64_t host, int64_t until_ms);
 void joint_keys_adopts(struct joint_keys *joint_keys, uint64_t host);
 void joint_keys_on_adopted(struct joint_keys *joint_keys, uint64_t host, int64_t until_ms);
+/* Returns true while homes may ask for the guests of some adopted host. */
+bool joint_keys_answers_for_dead(struct joint_keys *joint_keys, int64_t now_ms);
+
+struct script_host {
+    uint64_t number; /* 0: there is none */
+    instant opened;
+    bool is_known;      /* all standbys have a manifest with it */
+    bool is_used_early; /* it is not known yet, but a script has not waited for that */
+};
+struct script_host joint_keys_script_host(struct joint_keys *joint_keys);
+/* Replaces the host for scripts, which must not be in use. Returns false if this node has ceased to serve
+ * this generation of the granule. */
+bool joint_keys_open_script_host(struct joint_keys *joint_keys, unsigned granule, uint32_t generation,
+                                 instant now);
+/* Returns its number for a JOIN. */
+uint64_t joint_keys_use_script_host(struct joint_keys *joint_keys);
+void joint_keys_on_script_host_known(struct joint_keys *joint_keys, uint64_t host);
 
 /* Returns true if some key is away or a guest without notes, although `is_kept` selects it. With
  * `calls_back`, such keys of this node are asked back. */

@@ -24,7 +24,7 @@ static void take_out(struct joint_keys *j, struct away *a)
     CHECK(a->comes_back || !a->asked);
     CHECK(a->recipient->keys > 0 && a->recipient->wanted >= a->comes_back);
     if (a->comes_back && !a->asked)
-        DL_DELETE(j->wanted[a->host != 0], a);
+        DL_DELETE(j->wanted[stay_kind_of(a->host)], a);
     HASH_DEL(j->away, a);
     DL_DELETE2(j->stretches[a->place >> STRETCH_BITS], a, before, behind);
     atomic_fetch_add(&j->returns, 1);
@@ -73,7 +73,7 @@ static void want_back(struct joint_keys *j, struct away *a)
     a->comes_back = true;
     a->recipient->wanted++;
     CHECK(!a->asked && a->recipient->wanted <= a->recipient->keys);
-    DL_APPEND(j->wanted[a->host != 0], a);
+    DL_APPEND(j->wanted[stay_kind_of(a->host)], a);
 }
 
 static void leave_without_recipient(struct joint_keys *j, struct away *a)
@@ -273,26 +273,36 @@ size_t joint_keys_want_all_back(struct joint_keys *j,
     return n;
 }
 
+void joint_keys_want_back_if_moved(struct joint_keys *j, const uint32_t *before, const uint32_t *now)
+{
+    LOCKED(&j->lock);
+
+    for (struct away *a = j->away; a != NULL; a = a->hh.next) {
+        if (a->host != 0 && before[host_granule(a->host)] != now[host_granule(a->host)])
+            want_back(j, a);
+    }
+}
+
 unsigned joint_keys_next_back(struct joint_keys *j, struct joint_keys_back *back, unsigned most)
 {
     struct away *a, *next;
     unsigned n = 0;
     LOCKED(&j->lock);
 
-    for (a = j->wanted[back->is_noted]; a != NULL; a = next) {
+    for (a = j->wanted[back->kind]; a != NULL; a = next) {
         CHECK(a->comes_back && !a->asked);
         next = a->next;
         if (n == 0) {
             back->recipient = a->recipient->id;
-            back->process = back->is_noted ? a->host : a->recipient->process;
+            back->process = a->host != 0 ? a->host : a->recipient->process;
         }
         if (n == most)
             break;
-        if ((back->is_noted ? a->host != back->process
-                            : !node_id_equals(&a->recipient->id, &back->recipient)) ||
+        if ((a->host != 0 ? a->host != back->process
+                          : !node_id_equals(&a->recipient->id, &back->recipient)) ||
             !back->visit(back, a->id[0], joint_keys_name_in(a->id, a->len), a->number))
             continue;
-        DL_DELETE(j->wanted[a->host != 0], a);
+        DL_DELETE(j->wanted[stay_kind_of(a->host)], a);
         a->asked = true;
         n++;
     }
@@ -344,7 +354,7 @@ void joint_keys_on_not_back(struct joint_keys *j, uint8_t db, struct slice name,
         lose(j, a);
     } else if (a != NULL && a->asked) {
         a->asked = false;
-        DL_APPEND(j->wanted[a->host != 0], a);
+        DL_APPEND(j->wanted[stay_kind_of(a->host)], a);
     }
 }
 

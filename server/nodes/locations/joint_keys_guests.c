@@ -143,7 +143,8 @@ static enum guest_state state_of(const struct joint_keys *j, const struct guest 
 {
     if (g == NULL || !node_id_equals(&g->home->id, home))
         return GUEST_NOT;
-    return g->state == GUEST_HERE && (!is_granted(g->home, now) || (g->is_noted && !j->host_serves))
+    return g->state == GUEST_HERE &&
+                   (!is_granted(g->home, now) || (g->is_noted && !j->hosts[g->host_granule].serves))
                ? GUEST_LATE
                : g->state;
 }
@@ -356,12 +357,13 @@ bool joint_keys_arrives(struct joint_keys *j, uint8_t db, struct slice name, con
     bool awaited = g != NULL && g->state == GUEST_COMES && node_id_equals(&g->home->id, home);
 
     CHECK(!awaited || j->coming > 0);
-    here = here && (host == 0 || host == j->host.own);
+    here = here && (host == 0 || host == j->hosts[host_granule(host)].own);
     if (awaited && here) {
         g->state = GUEST_HERE;
         j->coming--;
         g->has_item = true;
         g->is_noted = host != 0;
+        g->host_granule = (uint16_t)host_granule(host);
         g->number = number;
         g->arrived = g->needed = now;
         atomic_fetch_add(&j->version, 1);
@@ -484,59 +486,6 @@ size_t joint_keys_forget_some(struct joint_keys *j, bool (*lost)(void *arg, stru
         n++;
     }
     return n;
-}
-
-/* ---- the host ---- */
-
-struct joint_keys_host joint_keys_host(struct joint_keys *j)
-{
-    LOCKED(&j->lock);
-    return j->host;
-}
-
-void joint_keys_count_question(struct joint_keys *j, int more)
-{
-    LOCKED(&j->lock);
-    j->host.questions += (unsigned)more;
-}
-
-void joint_keys_follow_host(struct joint_keys *j, uint32_t generation, bool serves)
-{
-    LOCKED(&j->lock);
-
-    j->host_serves = serves;
-    if (generation == j->host_generation)
-        return;
-    j->host_generation = generation;
-    j->host = (struct joint_keys_host){.own = joint_keys_new_host(j), .questions = j->host.questions};
-    for (struct guest *g = j->guests; g != NULL; g = g->hh.next) {
-        if (g->is_noted && g->state == GUEST_HERE)
-            g->state = GUEST_NOT;
-    }
-    atomic_fetch_add(&j->version, 1);
-}
-
-void joint_keys_host_stays(struct joint_keys *j, int64_t until_ms)
-{
-    LOCKED(&j->lock);
-    j->host.stays_until_ms = until_ms;
-}
-
-void joint_keys_adopts(struct joint_keys *j, uint64_t host)
-{
-    LOCKED(&j->lock);
-    j->host.adopted = host;
-    j->host.is_adopting = true;
-}
-
-void joint_keys_on_adopted(struct joint_keys *j, uint64_t host, int64_t until_ms)
-{
-    LOCKED(&j->lock);
-
-    if (j->host.adopted != host)
-        return;
-    j->host.is_adopting = false;
-    j->host.adopted_until_ms = until_ms;
 }
 
 bool joint_keys_has_kept_guest(struct joint_keys *j,

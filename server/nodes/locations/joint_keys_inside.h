@@ -70,6 +70,7 @@ struct guest {
     enum guest_state state; /* GUEST_NOT: the home has given the key up, and the item must be deleted */
     bool has_item;          /* the key has arrived before, so the store may have an item of it */
     bool is_noted;
+    uint16_t host_granule; /* if it is noted */
     instant arrived, needed;
     size_t len;
     uint8_t id[];
@@ -103,13 +104,15 @@ struct joint_keys {
     struct recipient recipients[RECIPIENTS_MAX];
     _Atomic int64_t stuck_until_ms; /* see joint_keys_on_stuck() */
     struct recipient no_recipient;  /* has the noted keys whose joint node has gone */
-    struct away *wanted[2];         /* by whether they are noted */
+    struct away *wanted[STAY_KINDS];
     struct away *away, *stretches[STRETCHES];
     _Atomic(struct away *) lost; /* the keys that were given up, linked by `next` */
     bool is_shut;
-    struct joint_keys_host host;
-    uint32_t host_generation;
-    bool host_serves;
+    struct joint_keys_host hosts[GRANULES_DEFAULT];
+    struct script_host script_host;
+    uint64_t hosts_made;
+    unsigned adopting;          /* number of hosts with is_adopting */
+    int64_t adopted_until_ms;   /* the latest of all hosts */
     bool is_home[GRANULES_MAX]; /* see joint_keys_set_home() */
     unsigned granules;
     struct home *homes;
@@ -136,7 +139,7 @@ void joint_keys_drop_guest(struct joint_keys *joint_keys, struct guest *guest);
 
 bool joint_keys_has_kept_guest(struct joint_keys *joint_keys,
                                bool (*is_kept)(void *arg, uint8_t db, struct slice name), void *arg);
-/* Returns a random number for a host. */
-uint64_t joint_keys_new_host(const struct joint_keys *joint_keys);
+/* Returns a random number for a host of this granule. */
+uint64_t joint_keys_new_host(struct joint_keys *joint_keys, unsigned granule);
 
 #endif

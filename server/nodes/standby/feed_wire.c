@@ -17,6 +17,8 @@ enum {
     HOLDER_BYTES = sizeof(struct node_id) + 8,
     MANIFEST_ENTRY_BYTES = 23 + 2 * HOLDER_BYTES,
     FLUSHES_FOLLOW = UINT16_MAX, /* in place of a granule */
+    SCRIPT_HOST_FOLLOWS = UINT16_MAX - 1,
+    SCRIPT_HOST_BYTES = 10,
 };
 
 /* ---- the manifest ---- */
@@ -49,6 +51,10 @@ void manifest_put(struct out *out, const struct manifest *manifest, bool is_seco
     uint8_t *to = number_put(out_room(out, MANIFEST_HEAD), manifest->fence_count, 4);
 
     out_commit(out, number_put(number_put(to, manifest->host, 8), is_second, 1));
+    if (manifest->script_host != 0 && (features & FEED_KNOWS_SCRIPT_HOSTS)) {
+        to = number_put(out_room(out, SCRIPT_HOST_BYTES), SCRIPT_HOST_FOLLOWS, 2);
+        out_commit(out, number_put(to, manifest->script_host, 8));
+    }
     for (unsigned g = 0; g < GRANULES_MAX; g++) {
         const struct manifest_entry *b = &manifest->granules[g];
 
@@ -96,7 +102,12 @@ bool manifest_take(struct slice bytes, struct manifest *manifest)
     memset(manifest, 0, sizeof *manifest);
     manifest->fence_count = (uint32_t)number_get(bytes.data, 4);
     manifest->host = number_get(bytes.data + 4, 8);
-    for (at = bytes.data + MANIFEST_HEAD; end - at >= MANIFEST_ENTRY_BYTES; at += MANIFEST_ENTRY_BYTES) {
+    at = bytes.data + MANIFEST_HEAD;
+    if (end - at >= SCRIPT_HOST_BYTES && number_get(at, 2) == SCRIPT_HOST_FOLLOWS) {
+        manifest->script_host = number_get(at + 2, 8);
+        at += SCRIPT_HOST_BYTES;
+    }
+    for (; end - at >= MANIFEST_ENTRY_BYTES; at += MANIFEST_ENTRY_BYTES) {
         uint64_t g = number_get(at, 2);
         struct data_epoch data_epoch = {number_get(at + 2, 8), number_get(at + 10, 8),
                                         (uint32_t)number_get(at + 18, 4)};

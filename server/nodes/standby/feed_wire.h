@@ -16,11 +16,13 @@
  *
  *   STATUS     1 enum feed_status   1 whether it wants no more copies   8 copies for which it had no room
  *              [1 enum feed_feature   [8 copies that it has, or FEED_UNCOUNTED]]
- *   MANIFEST   4 fence count   8 host   1 is_second, then for each granule with an entry:
+ *   MANIFEST   4 fence count   8 host   1 is_second   [2 SCRIPT_HOST_FOLLOWS   8 host]
+ *              then for each granule with an entry:
  *              2 granule   8 number   8 founder   4 transfers   1 has_items   28 source   28 recipient
  *              [2 FLUSHES_FOLLOW, then for each flushed database: 1 database   128 a bit for each granule]
  *
- * A standby of 0.2.0 sends no features. Only one with FEED_KNOWS_FLUSHES gets the last part of a MANIFEST. */
+ * A standby of 0.2.0 sends no features. Only one with FEED_KNOWS_FLUSHES gets the last part of a MANIFEST,
+ * and only one with FEED_KNOWS_SCRIPT_HOSTS the second host. */
 #ifndef CORRAL_FEED_WIRE_H
 #define CORRAL_FEED_WIRE_H
 
@@ -46,7 +48,7 @@ enum feed_status {
     FEED_NO_ROOM  /* the same, for lack of memory */
 };
 
-enum feed_feature { FEED_KNOWS_FLUSHES = 1 };
+enum feed_feature { FEED_KNOWS_FLUSHES = 1, FEED_KNOWS_SCRIPT_HOSTS = 2 };
 
 enum { FEED_HEAD = 33, FEED_STATUS_BYTES = 10, FEED_LONG_STATUS_BYTES = 19 };
 #define FEED_UNCOUNTED UINT64_MAX
@@ -60,7 +62,8 @@ struct feed_message {
 
 struct manifest {
     uint32_t fence_count;
-    uint64_t host; /* of the guests that belong to granule 0 */
+    uint64_t host;        /* of the guests that belong to granule 0 */
+    uint64_t script_host; /* 0: the holder has none */
     struct manifest_entry granules[GRANULES_MAX];
     struct flushes flushes;
 };

@@ -71,10 +71,13 @@ static void revise(struct server *server, const struct manifest_news *news)
 {
     static const struct manifest_entry empty;
     struct standby *s = server->standby;
-    uint64_t host = joint_keys_host(server->joint_keys).own;
-    bool differs = host != s->manifest.host, has_lost_source = false;
+    uint64_t host = joint_keys_host(server->joint_keys, 0).own;
+    uint64_t script_host = joint_keys_script_host(server->joint_keys).number;
+    bool differs = host != s->manifest.host || script_host != s->manifest.script_host,
+         has_lost_source = false;
 
     s->manifest.host = host;
+    s->manifest.script_host = script_host;
     for (unsigned word = 0; news->filled != NULL && word < GRANULES_MAX / 64; word++) {
         for (uint64_t bits = s->filled[word] | news->filled[word]; bits != 0; bits &= bits - 1) {
             unsigned g = word * 64 + (unsigned)__builtin_ctzll(bits);
@@ -107,6 +110,8 @@ bool standby_update_manifest(struct server *server, const struct manifest_news *
     protection_state_update(server);
     for (const struct feed *f = s->feeds; f < s->feeds + FEEDS; f++)
         is_known &= f->state == FEED_UNUSED || !f->was_told || f->manifest_confirmed == s->version;
+    if (is_known && s->manifest.script_host != 0)
+        joint_keys_on_script_host_known(server->joint_keys, s->manifest.script_host);
     return is_known;
 }
 
@@ -250,6 +255,15 @@ static void follow_sources(struct change *c)
     }
 }
 
+static void follow_hosts(struct server *server, const struct routes *next)
+{
+    bool serves[GRANULES_MAX];
+
+    for (unsigned g = 0; g < next->view->rules.granules; g++)
+        serves[g] = next->holders[g] == ROUTE_HERE;
+    joint_keys_follow_hosts(server->joint_keys, next->generation, serves, next->view->rules.granules);
+}
+
 void standby_before_routes(struct server *server, const struct routes *next)
 {
     struct change c = {.server = server, .next = next};
@@ -259,7 +273,7 @@ void standby_before_routes(struct server *server, const struct routes *next)
     follow_sources(&c);
     notes_remove_some(server, server->standby->local, NOTE_ARRIVED, is_of_other_pull, &c);
     retention_forget_stays(server, server->standby->local, is_of_other_items, &c);
-    joint_keys_follow_host(server->joint_keys, next->generation[0], next->holders[0] == ROUTE_HERE);
+    follow_hosts(server, next);
     promotion_take_notes(server, next);
     forget_orphans(&c);
 }

@@ -212,6 +212,15 @@ static void take_notes(struct server *server, struct replica *replica, enum note
     out_free(&names);
 }
 
+static void take_host(struct server *server, struct replica *replica, uint64_t host, const struct taking *t)
+{
+    if (host == 0 || !is_taken(t, host_granule(host)))
+        return;
+    joint_keys_adopts(server->joint_keys, host);
+    LOCKED(&server->standby->replicas->lock);
+    replica->hosts_to_adopt |= 1U << stay_kind_of(host);
+}
+
 /* Only this thread ends a promotion, so the replicas cannot be freed while it works without the lock. */
 void promotion_take_notes(struct server *server, const struct routes *next)
 {
@@ -227,11 +236,8 @@ void promotion_take_notes(struct server *server, const struct routes *next)
         replica = replica_of(all, t.owner);
         take_notes(server, replica, NOTE_ARRIVED, &t);
         take_notes(server, replica, NOTE_AWAY, &t);
-        if (g == 0) {
-            joint_keys_adopts(server->joint_keys, replica->manifest->host);
-            LOCKED(&all->lock);
-            replica->has_guests_to_adopt = true;
-        }
+        take_host(server, replica, replica->manifest->host, &t);
+        take_host(server, replica, replica->manifest->script_host, &t);
         for (unsigned other = g; other < next->view->rules.granules; other++)
             all->has_notes_to_take[other] &= !is_taken(&t, other);
     }
@@ -352,7 +358,7 @@ void standby_retain(struct worker *w, const struct key *key)
         retain(w, owner, key, PEER_TAKE);
 }
 
-/* ---- the guests of a dead joint node ---- */
+/* ---- the guests of a dead node ---- */
 
 /* Returns true if this node is the home of the key. After a transfer or a lapse of the lease, this is still
  * true if the node has the key's item, or has granted this stay itself. */
@@ -382,7 +388,8 @@ static void adopt(struct worker *w, struct replica *replica, const struct key *k
         return;
     is_home = is_home_of(w, key, guest.number);
     LOCKED(retention_lock(server, key));
-    if (guest.party == replica->manifest->host && !notes_get(server->notes, NOTE_GUEST, key, NULL) &&
+    if ((guest.party == replica->manifest->host || guest.party == replica->manifest->script_host) &&
+        !notes_get(server->notes, NOTE_GUEST, key, NULL) &&
         (notes_get(server->notes, NOTE_AWAY, key, &away) ? away.number == guest.number : !is_home) &&
         notes_set(server->notes, NOTE_GUEST, key, &guest))
         retain(w, replica->owner, key, PEER_BACK);
@@ -391,35 +398,40 @@ static void adopt(struct worker *w, struct replica *replica, const struct key *k
     (void)notes_set(replica->notes, NOTE_GUEST, key, NULL);
 }
 
-static bool any_note(void *arg, uint8_t db, struct slice name, const struct note *note)
+static bool is_of_hosts(void *arg, uint8_t db, struct slice name, const struct note *note)
 {
-    (void)arg;
+    const unsigned *hosts = arg;
+
     (void)db;
     (void)name;
-    (void)note;
-    return true;
+    return *hosts >> stay_kind_of(note->party) & 1;
 }
 
-/* Homes find out in their next tick which node serves granule 0 now. So it stays here for a moment. */
-static void adopt_some(struct worker *w, struct replica *replica)
+/* Homes find out in their next tick which node serves the granule of a host now. So it stays here for a
+ * moment. */
+static void adopt_some(struct worker *w, struct replica *replica, unsigned hosts)
 {
+    int64_t until_ms = w->ticks_ms + w->exec.options->cluster_lease_ms;
     struct out names = {0};
+    size_t count = notes_select(replica->notes, NOTE_GUEST, is_of_hosts, &hosts, STEP_ITEMS, &names);
+    bool is_last = count == 0 || (count < STEP_ITEMS && names.len > 0);
     struct slice name;
     uint8_t db;
 
-    (void)notes_select(replica->notes, NOTE_GUEST, any_note, NULL, STEP_ITEMS, &names);
     for (struct slice list = {names.data, names.len}; key_name_cut(&list, &db, &name);) {
         struct key key = store_key_in(w->server->store, db, name);
 
         adopt(w, replica, &key);
     }
     out_free(&names);
-    if (notes_count(replica->notes, NOTE_GUEST) > 0)
+    if (!is_last)
         return;
-    joint_keys_on_adopted(w->server->joint_keys, replica->manifest->host,
-                          w->ticks_ms + w->exec.options->cluster_lease_ms);
+    if (hosts >> STAY_AT_JOINT_NODE & 1)
+        joint_keys_on_adopted(w->server->joint_keys, replica->manifest->host, until_ms);
+    if (hosts >> STAY_FOR_SCRIPT & 1)
+        joint_keys_on_adopted(w->server->joint_keys, replica->manifest->script_host, until_ms);
     LOCKED(&w->server->standby->replicas->lock);
-    replica->has_guests_to_adopt = false;
+    replica->hosts_to_adopt &= ~hosts;
 }
 
 /* ---- in the background ---- */
@@ -531,17 +543,17 @@ static void follow_routes(struct worker *w, struct replica *replica)
 }
 
 /* Returns true if there was something to do. The gate may make this worker wait, and the feeds with it. */
-static bool use(struct worker *w, struct replica *replica, bool adopts)
+static bool use(struct worker *w, struct replica *replica, unsigned hosts)
 {
     routes_enter(w->server, &w->routes);
     follow_routes(w, replica);
     routes_leave(&w->routes);
-    if (!adopts && !replica->brings)
+    if (hosts == 0 && !replica->brings)
         return false;
     (void)gate_enter(w->server->gate, w->index);
     routes_enter(w->server, &w->routes);
-    if (adopts)
-        adopt_some(w, replica);
+    if (hosts != 0)
+        adopt_some(w, replica, hosts);
     follow_routes(w, replica);
     if (replica->brings)
         bring_some(w, replica);
@@ -553,17 +565,18 @@ static bool use(struct worker *w, struct replica *replica, bool adopts)
 bool promotion_turn(struct worker *w)
 {
     struct replicas *all = w->server->standby->replicas;
-    bool is_used[HIDDEN_REPLICAS], adopts[HIDDEN_REPLICAS], more = false;
+    bool is_used[HIDDEN_REPLICAS], more = false;
+    unsigned hosts[HIDDEN_REPLICAS];
 
     pthread_mutex_lock(&all->lock);
     for (unsigned i = 0; i < HIDDEN_REPLICAS; i++)
-        more |= is_used[i] = (adopts[i] = all->all[i].has_guests_to_adopt) || all->all[i].uses > 0;
+        more |= is_used[i] = (hosts[i] = all->all[i].hosts_to_adopt) != 0 || all->all[i].uses > 0;
     all->has_promotions = more;
     pthread_mutex_unlock(&all->lock);
     more = false;
     for (unsigned i = 0; i < HIDDEN_REPLICAS; i++) {
         if (is_used[i] || all->all[i].brings)
-            more |= use(w, &all->all[i], adopts[i]);
+            more |= use(w, &all->all[i], hosts[i]);
     }
     return more;
 }

@@ -4,7 +4,6 @@
 #include "server/base/lock.h"
 #include "server/base/log.h"
 #include "server/nodes/handover/retention.h"
-#include "server/nodes/handover/joint/hosting.h"
 #include "server/nodes/locations/joint_keys.h"
 #include "server/nodes/standby/standby_inside.h"
 #include "server/store/eviction/keep_watch.h"
@@ -80,7 +79,10 @@ static enum protection_gap transient_gap(struct server *server)
     if (joint_keys.away + joint_keys.guests > 0 &&
         (s->may_lack_notes || s->keep_version != store_keep_version(server->store)))
         return GAP_COPYING;
-    return hosting_answers_for_dead(server) ? GAP_RECOVERING : GAP_NONE;
+    if (joint_keys_script_host(server->joint_keys).is_used_early)
+        return GAP_COPYING;
+    /* No manifest lists an adopted host, and its retained guests are not replicated. */
+    return joint_keys_answers_for_dead(server->joint_keys, clock_ticks_ms()) ? GAP_RECOVERING : GAP_NONE;
 }
 
 static void note_gap(struct server *server, enum protection_gap gap)

@@ -262,7 +262,7 @@ static bool put_status(struct feed_conn *in, enum feed_status status)
     to = number_put(to, in->replicas->is_full, 1);
     to = number_put(
         to, replica != NULL ? replay_report(replica->replay).copies_refused + replica->copies.refills : 0, 8);
-    to = number_put(to, FEED_KNOWS_FLUSHES, 1);
+    to = number_put(to, FEED_KNOWS_FLUSHES | FEED_KNOWS_SCRIPT_HOSTS, 1);
     out_commit(&in->wire.out, number_put(to, replica != NULL ? replica->copies.count : FEED_UNCOUNTED, 8));
     return feed_wire_send(&in->wire);
 }
@@ -333,7 +333,8 @@ static struct replica *begin_replica(struct replicas *all, const struct node_pro
     replica->session = session;
     replica->applied = 0;
     replica->copies = (struct replica_copies){.count = FEED_UNCOUNTED};
-    replica->has_guests_to_adopt = replica->is_superseded = false;
+    replica->hosts_to_adopt = 0;
+    replica->is_superseded = false;
     replica->unwanted_ms = replica->spare_ms = 0;
     replica->needed_ms = clock_ticks_ms();
     memset(replica->recent, 0, sizeof replica->recent);
@@ -618,7 +619,7 @@ static bool is_needed(struct replica *replica, const struct view *view, int64_t 
     }
     if (replica->manifest == NULL)
         return now_ms - replica->heard_ms < RELIED_ON_MS; /* this node may not know the holder yet */
-    if (replica->uses > 0 || replica->has_guests_to_adopt || may_be_claimed(replica, view))
+    if (replica->uses > 0 || replica->hosts_to_adopt != 0 || may_be_claimed(replica, view))
         replica->needed_ms = now_ms;
     return now_ms - replica->needed_ms < CLAIM_LEASES * (int64_t)replica->server->options.cluster_lease_ms;
 }

@@ -37,7 +37,7 @@ struct replica {
     struct feed_conn *_Atomic feed_conn; /* its connection, or NULL */
     _Atomic int64_t heard_ms, needed_ms; /* on the steady clock */
     unsigned uses;                       /* granules for which it is promoted */
-    bool has_guests_to_adopt;
+    unsigned hosts_to_adopt;             /* a bit for each enum stay_kind */
     bool is_abandoned;  /* its holder has fenced it, and has begun a new full sync with this node */
     bool is_superseded; /* a later full sync is complete */
     int64_t spare_ms;   /* since when it stays only if there is room; see may_stay(). 0: it is needed */

@@ -660,8 +660,9 @@ static bool begin_alone(const struct interpreter *i, struct exec *x, const struc
     is_simple = i->run.keeps_to_keys && !may_wait_for_node(x, command, call->rq);
     if (!command_begin_alone_for(x, command, call->rq, is_simple ? REACH_OWN_KEYS : REACH_ANY_KEYS))
         return false;
-    /* Other scripts decide this at their first write, but a function cannot start again. */
-    if (i->run.restarts || i->run.keeps_to_keys || i->run.read_only || joint_script_may_write(x))
+    /* Other scripts decide at their first write whether they may write, but a function cannot start again. */
+    if (i->run.keeps_to_keys ||
+        (joint_script_may_begin(x) && (i->run.restarts || i->run.read_only || joint_script_may_write(x))))
         return true;
     command_end_alone(x);
     return false;

@@ -7,6 +7,7 @@
 #include "server/core/changes.h"
 #include "server/core/watch.h"
 #include "server/journal/core/standby_records.h"
+#include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/handover/retention.h"
 #include "server/nodes/handover/joint/joint_inside.h"
@@ -17,19 +18,144 @@ enum {
     ORPHAN_MS = 300, /* a retained guest is usually confirmed within this time */
     ORPHANS = 1024,  /* in each tick */
     MAX_WAIT_MS = 2000,
+    NEW_HOST_MS = 400, /* scripts wait so long for the standby to confirm a host, but not until its fence */
 };
 
-/* ---- arriving and leaving ---- */
+/* ---- hosts and their granules ---- */
+
+uint16_t hosting_holder(const struct routes *r, uint64_t host)
+{
+    return r->holders[host_granule(host)];
+}
+
+bool hosting_must_stay(struct server *server, unsigned granule)
+{
+    struct joint_keys_host host = joint_keys_host(server->joint_keys, granule);
+    int64_t until_ms =
+        host.adopted_until_ms > host.stays_until_ms ? host.adopted_until_ms : host.stays_until_ms;
+
+    return host.is_adopting || (until_ms != 0 && clock_ticks_ms() < until_ms);
+}
+
+static bool is_of_granule(void *arg, uint8_t db, struct slice name, const struct note *note)
+{
+    const unsigned *granule = arg;
+
+    (void)db;
+    (void)name;
+    return host_granule(note->party) == *granule;
+}
+
+static bool has_guests(struct server *server, unsigned granule)
+{
+    struct out names = {0};
+    size_t count = notes_count(server->notes, NOTE_GUEST) == 0
+                       ? 0
+                       : notes_select(server->notes, NOTE_GUEST, is_of_granule, &granule, 1, &names);
+
+    out_free(&names);
+    return count > 0;
+}
+
+static bool holds_on(struct server *server, unsigned granule)
+{
+    struct joint_keys_host host = joint_keys_host(server->joint_keys, granule);
+
+    return host.questions > 0 || hosting_must_stay(server, granule) ||
+           ((host.own != 0 || host.adopted != 0) && has_guests(server, granule));
+}
+
+void hosting_find_held(struct server *server, const bool *granules, bool *waits, unsigned count)
+{
+    for (unsigned g = 0; server->notes != NULL && g < count; g++)
+        waits[g] |= granules[g] && holds_on(server, g);
+}
+
+bool hosting_delays_transfer(struct worker *w)
+{
+    struct joint_keys *j = w->server->joint_keys;
+    unsigned g = host_granule(joint_keys_script_host(j).number);
+
+    return (joint_keys_is_closed(j, 0, w->steady) && has_guests(w->server, 0)) ||
+           (g != 0 && joint_keys_is_closed(j, g, w->steady) && has_guests(w->server, g));
+}
+
+static bool takes_notes(const struct server *server)
+{
+    return server->notes != NULL && serving_is_strict(&server->serving);
+}
+
+/* Any node may be the home, its standby or that of this node. */
+static bool all_know_script_hosts(struct worker *w)
+{
+    const struct routes *r = w->routes.routes;
+
+    for (uint16_t i = 0; i < r->view->member_count; i++) {
+        const struct link *l =
+            i != r->self && r->view->members[i].state != VIEW_FAILED ? links_find(w->links, i) : NULL;
+
+        if (l != NULL && l->met && !link_knows(l, PEER_KNOWS_SCRIPT_HOSTS))
+            return false;
+    }
+    return true;
+}
+
+/* Prefers a granule that is not going to move. Returns 0 if this node serves none. */
+static unsigned granule_for_scripts(const struct routes *r)
+{
+    unsigned found = 0;
+
+    for (unsigned g = 1; g < r->view->rules.granules; g++) {
+        if (r->holders[g] != ROUTE_HERE)
+            continue;
+        if (r->view->owner[g] == r->self && r->source[g] == NOBODY)
+            return g;
+        found = g;
+    }
+    return found;
+}
+
+/* A host is replaced only when its granule could also be transferred. */
+static bool has_script_host(struct worker *w)
+{
+    const struct routes *r = w->routes.routes;
+    uint64_t host = joint_keys_script_host(w->server->joint_keys).number;
+    unsigned g;
+
+    if (host != 0 && hosting_holder(r, host) == ROUTE_HERE)
+        return true;
+    if (!w->exec.alone || (host != 0 && holds_on(w->server, host_granule(host))) ||
+        (g = granule_for_scripts(r)) == 0 ||
+        !joint_keys_open_script_host(w->server->joint_keys, g, r->generation[g], w->steady))
+        return false;
+    control_wake(w->server->control); /* it sends the manifest */
+    return true;
+}
+
+enum hosting_state hosting_prepare(struct worker *w)
+{
+    struct script_host host;
+
+    if (!takes_notes(w->server) || w->routes.routes->holders[0] == ROUTE_HERE ||
+        !store_has_keep_rules(w->server->store) || !all_know_script_hosts(w))
+        return HOSTING_READY;
+    if (!has_script_host(w))
+        return HOSTING_IMPOSSIBLE;
+    host = joint_keys_script_host(w->server->joint_keys);
+    return host.is_known || since(w->steady, host.opened).ms >= NEW_HOST_MS ? HOSTING_READY : HOSTING_SOON;
+}
 
 uint64_t hosting_for(struct worker *w, uint8_t db, struct slice name)
 {
-    const struct server *server = w->server;
-
-    if (server->notes == NULL || w->routes.routes->holders[0] != ROUTE_HERE ||
-        !serving_is_strict(&server->serving) || !store_keeps(server->store, db, name))
+    if (!takes_notes(w->server) || !store_keeps(w->server->store, db, name))
         return 0;
-    return joint_keys_host(server->joint_keys).own;
+    if (w->routes.routes->holders[0] == ROUTE_HERE)
+        return joint_keys_host(w->server->joint_keys, 0).own;
+    return all_know_script_hosts(w) && has_script_host(w) ? joint_keys_use_script_host(w->server->joint_keys)
+                                                          : 0;
 }
+
+/* ---- arriving and leaving ---- */
 
 static void drop_item(struct server *server, struct store_local *local, const struct key *key)
 {
@@ -66,7 +192,7 @@ bool hosting_store(struct worker *w, const struct key *key, const struct wire_it
 
 static bool is_valid(const struct server *server, const struct note *note)
 {
-    struct joint_keys_host host = joint_keys_host(server->joint_keys);
+    struct joint_keys_host host = joint_keys_host(server->joint_keys, host_granule(note->party));
 
     return note->party == host.own || note->party == host.adopted;
 }
@@ -91,25 +217,6 @@ void hosting_put_away(struct server *server, struct store_local *local, const st
     retention_take(server, &e, PEER_BACK);
 }
 
-bool hosting_answers_for_dead(struct server *server)
-{
-    struct joint_keys_host host = joint_keys_host(server->joint_keys);
-
-    return host.is_adopting || (host.adopted != 0 && clock_ticks_ms() < host.adopted_until_ms);
-}
-
-bool hosting_must_stay(struct server *server)
-{
-    return hosting_answers_for_dead(server) ||
-           clock_ticks_ms() < joint_keys_host(server->joint_keys).stays_until_ms;
-}
-
-bool hosting_holds_on(struct server *server)
-{
-    return joint_keys_host(server->joint_keys).questions > 0 || notes_count(server->notes, NOTE_GUEST) > 0 ||
-           hosting_must_stay(server);
-}
-
 /* ---- going home ---- */
 
 static void give_back(struct worker *w, const struct node_question *q, const struct key *key,
@@ -120,7 +227,7 @@ static void give_back(struct worker *w, const struct node_question *q, const str
 
     if (!notes_get(w->server->notes, NOTE_GUEST, key, &note) || note.party != asked->party ||
         note.number != asked->number) {
-        if (asked->party == joint_keys_host(j).own &&
+        if (asked->party == joint_keys_host(j, host_granule(asked->party)).own &&
             joint_keys_may_come(j, key->db, key_slice(key), asked->number))
             move_give_no_item(q, out, TAKEN_LATER);
         else
@@ -138,20 +245,20 @@ static void give_back(struct worker *w, const struct node_question *q, const str
     }
 }
 
-static bool serves_granule_0(const struct worker *w)
+static bool serves_granule_of(const struct worker *w, uint64_t host)
 {
-    return w->routes.routes->holders[0] == ROUTE_HERE && !routes_are_void(w->server, &w->routes);
+    return hosting_holder(w->routes.routes, host) == ROUTE_HERE && !routes_are_void(w->server, &w->routes);
 }
 
-/* Only the node that serves granule 0 knows what has become of a host. */
+/* Only the holder of its granule knows the state of a host. */
 void hosting_give_back(struct worker *w, const struct node_question *q, uint64_t host, struct slice keys,
                        struct out *out)
 {
-    struct joint_keys_host here = joint_keys_host(w->server->joint_keys);
-    bool knows = serves_granule_0(w) && !(host == here.adopted && here.is_adopting);
+    struct joint_keys_host here = joint_keys_host(w->server->joint_keys, host_granule(host));
+    bool knows = serves_granule_of(w, host) && !(host == here.adopted && here.is_adopting);
     bool is_gone = knows && host != here.own && host != here.adopted;
-    bool is_cut_off =
-        !serves_granule_0(w) && (serving_is_cut_off(&w->server->serving) || routes_are_long_unserved(w));
+    bool is_cut_off = !serves_granule_of(w, host) &&
+                      (serving_is_cut_off(&w->server->serving) || routes_are_long_unserved(w));
     struct note asked = {.party = host};
     struct slice name;
     size_t begun;
@@ -183,7 +290,8 @@ bool hosting_may_repeat(struct worker *w, struct slice body, instant answered)
 
     if (!joint_cut_number(&body, JOINT_PROCESS_BYTES, &asked.party) || !is_host(asked.party))
         return true;
-    return w->server->serving.lapsed_ms < answered.ms || (serves_granule_0(w) && is_valid(w->server, &asked));
+    return w->server->serving.lapsed_ms < answered.ms ||
+           (serves_granule_of(w, asked.party) && is_valid(w->server, &asked));
 }
 
 /* ---- orphans ---- */

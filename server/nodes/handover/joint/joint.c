@@ -248,8 +248,8 @@ static struct question *question_to(struct search *s, uint16_t home)
     return q;
 }
 
-/* Granule 0 can move only without kept guests. So while it is claimed, only a script that cannot wait gets
- * some. */
+/* The granule of a host can move only without its guests. So while it is claimed, only a script that cannot
+ * wait gets some. */
 void joint_ask_for(struct search *s, uint16_t home, struct slice name)
 {
     struct exec *x = s->x;
@@ -257,7 +257,7 @@ void joint_ask_for(struct search *s, uint16_t home, struct slice name)
     uint64_t host = hosting_for(x->worker, x->db, name);
     struct question *q;
 
-    if ((host != 0 && !s->now && joint_keys_is_closed(j, 0, x->steady)) ||
+    if ((host != 0 && !s->now && joint_keys_is_closed(j, host_granule(host), x->steady)) ||
         (q = question_to(s, home)) == NULL ||
         !joint_keys_asks(j, x->db, name, &q->to, x->worker->routes.routes->version))
         return;
@@ -339,7 +339,8 @@ static void take_in(struct worker *w, void *arg, const struct call_answer *answe
 
     /* The home may have died while it retained the item. Its standby will then ask this host. */
     if (q->host != 0 && (answer->end == CALL_LOST || answer->end == CALL_BUSY))
-        joint_keys_host_stays(j, w->ticks_ms + HOST_STAYS_LEASES * w->exec.options->cluster_lease_ms);
+        joint_keys_host_stays(j, q->host,
+                              w->ticks_ms + HOST_STAYS_LEASES * w->exec.options->cluster_lease_ms);
     joint_note_answer(w, q, answer->end);
     valid = joint_keys_heard(j, &q->to, valid ? &grant : NULL, &q->sent);
     while (key_name_cut(&keys, &db, &name)) {
@@ -379,7 +380,7 @@ static void end_join(void *arg)
     struct worker *w = q->worker;
 
     if (q->host != 0)
-        joint_keys_count_question(w->server->joint_keys, -1);
+        joint_keys_count_question(w->server->joint_keys, q->host, -1);
     if (q->who != 0 && !w->finishing)
         post_to(w->server, WORKER_MSG_WAKE, NULL, 0, &q->who, 1);
     else if (!w->finishing && !w->exec.alone)
@@ -399,7 +400,7 @@ uint64_t joint_ask(struct question *q, enum move_priority priority)
         take_in(q->worker, q, &(struct call_answer){.end = CALL_UNSENT});
         question_free(q);
     } else if (q->host != 0) {
-        joint_keys_count_question(q->worker->server->joint_keys, 1);
+        joint_keys_count_question(q->worker->server->joint_keys, q->host, 1);
     }
     return move;
 }
@@ -536,6 +537,15 @@ static bool executes_nothing(struct exec *x, const struct command *c)
            (!(x->session->modes & SESSION_MULTI) || t->is_aborted || watch_is_broken(x, &t->watched));
 }
 
+static bool has_script(const struct transaction *t)
+{
+    const struct queued *q = t != NULL ? t->first : NULL;
+
+    while (q != NULL && !command_is_script(q->command))
+        q = q->next;
+    return q != NULL;
+}
+
 /* Returns true if a watched key has left since EXEC got its plan, and a new plan would follow it. */
 static bool lacks_watched_key(const struct exec *x)
 {
@@ -555,7 +565,8 @@ bool joint_still_here(struct exec *x)
         return true;
     if (joint_script_waits(x, links->joint->placed.command, links->joint->placed.request))
         return false;
-    if (links->joint->placed.command->asks == ASK_BY_QUEUE && !joint_script_may_write(x))
+    if (links->joint->placed.command->asks == ASK_BY_QUEUE &&
+        (!joint_script_may_write(x) || (has_script(x->session->transaction) && !joint_script_may_begin(x))))
         return false;
     if (links->joint->placed.command->asks == ASK_BY_QUEUE && (!snapshot_may_read(x) || lacks_watched_key(x)))
         check.all = false;

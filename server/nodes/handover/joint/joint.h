@@ -64,6 +64,9 @@ bool joint_is_guest(const struct exec *x, struct slice name);
 void joint_note_guest(struct exec *x, struct slice name, bool restarts);
 /* Call it for each command of a script that has keys or asks all nodes. */
 void joint_note_call(struct exec *x, const struct command *command, const struct request *rq);
+/* Call it when a script that may use undeclared keys has become alone. Returns false if it has to wait, or to
+ * go to the joint node, because a crash of this node would lose the kept keys that it borrows (hosting.h). */
+bool joint_script_may_begin(struct exec *x);
 /* Call it at the last moment at which a script can start again, if it may use undeclared keys. These usually
  * have the hash tag of the declared ones. If this tag is split, the script goes to the joint node, and waits
  * there like a late script. Returns false if it has to start again. The caller has the turn (gate.h), so no

@@ -54,29 +54,30 @@ struct collecting {
     struct joint_keys_back back; /* must be the first member */
     struct worker *worker;
     struct question *question;
+    bool asks_itself; /* collects the noted keys whose host's granule this node serves, and no others */
 };
-
-static uint16_t host_member(const struct routes *r)
-{
-    return r->holders[0] == ROUTE_HERE ? r->self : r->holders[0];
-}
 
 /* Adds a key to the list of those that the joint node has to give back. */
 static bool collect(struct joint_keys_back *back, uint8_t db, struct slice name, uint64_t number)
 {
     struct collecting *c = (struct collecting *)back;
     const struct routes *r = c->worker->routes.routes;
-    uint16_t member = back->is_noted ? host_member(r) : view_find(r->view, &back->recipient);
+    bool is_noted = back->kind != STAY_WITHOUT_NOTES;
+    uint16_t member = is_noted ? hosting_holder(r, back->process) : view_find(r->view, &back->recipient);
     struct question *q = c->question;
     size_t len;
     uint8_t *p;
 
-    if (back->is_noted && routes_holder(r, slot_of_key(name)) != ROUTE_HERE)
+    if (is_noted && (member == ROUTE_NOBODY || (member == ROUTE_HERE) != c->asks_itself))
+        return false;
+    if (is_noted && routes_holder(r, slot_of_key(name)) != ROUTE_HERE)
         return false; /* the standby of this node may need it */
+    if (c->asks_itself)
+        member = r->self;
     if (q == NULL &&
         (q = c->question = question_new(c->worker, member != NOBODY ? member : 0, back->process)) == NULL)
         return false;
-    if (!back->is_noted)
+    if (!is_noted)
         q->to = back->recipient;
     q->failed |= member == NOBODY;
     len = q->len;
@@ -218,9 +219,20 @@ static enum move_priority return_priority(const struct worker *w)
                : PRIORITY_REQUEST;
 }
 
-static void call_back(struct worker *w, bool is_noted)
+/* A node of 0.4.0 adopts no host for scripts, and cannot say so. */
+static bool has_lost_script_host(const struct question *q)
 {
-    struct collecting c = {.back = {.is_noted = is_noted, .visit = collect}, .worker = w};
+    const struct link *l = links_find(q->worker->links, q->member);
+
+    return link_is_up(l) && !link_knows(l, PEER_KNOWS_SCRIPT_HOSTS);
+}
+
+static void call_back(struct worker *w, enum stay_kind kind)
+{
+    static const uint8_t no_host[JOINT_PROCESS_BYTES];
+    static const struct call_answer gone = {.end = CALL_ANSWERED, .bytes = {no_host, sizeof no_host}};
+    bool is_noted = kind != STAY_WITHOUT_NOTES;
+    struct collecting c = {.back = {.kind = kind, .visit = collect}, .worker = w};
     struct move_options options = {
         .kind = PEER_BACK, .store = take_back, .done = is_noted ? end_noted_back : end_back};
     _Atomic unsigned *under_way = &w->server->handover->noted_backs;
@@ -232,6 +244,11 @@ static void call_back(struct worker *w, bool is_noted)
         c.question = NULL;
         if (q == NULL)
             return;
+        if (kind == STAY_FOR_SCRIPT && has_lost_script_host(q)) {
+            take_back(w, q, &gone);
+            question_free(q);
+            return;
+        }
         options.priority = return_priority(w);
         options.is_awaited = joint_keys_has_priority(w->server->joint_keys, WAITER_FLUSH_HERE, w->steady);
         *under_way += is_noted;
@@ -246,9 +263,12 @@ static void call_back(struct worker *w, bool is_noted)
 
 void joint_call_back(struct worker *w)
 {
-    call_back(w, false);
-    if (w->server->notes != NULL && w->routes.routes->holders[0] < ROUTE_HERE)
-        call_back(w, true);
+    call_back(w, STAY_WITHOUT_NOTES);
+    if (w->server->notes == NULL)
+        return;
+    if (w->routes.routes->holders[0] < ROUTE_HERE)
+        call_back(w, STAY_AT_JOINT_NODE);
+    call_back(w, STAY_FOR_SCRIPT);
 }
 
 static void answer_here(struct worker *w, struct question *q)
@@ -268,13 +288,13 @@ static void answer_here(struct worker *w, struct question *q)
     out_free(&out);
 }
 
-void joint_call_back_here(struct worker *w)
+static void call_back_here(struct worker *w, enum stay_kind kind)
 {
     enum { WAIT_MAX_MS = 10 };
-    struct collecting c = {.back = {.is_noted = true, .visit = collect}, .worker = w};
+    struct collecting c = {.back = {.kind = kind, .visit = collect}, .worker = w, .asks_itself = true};
     struct joint_keys *j = w->server->joint_keys;
     int64_t until_ms = clock_ticks_ms() + WAIT_MAX_MS;
-    bool goes_on = w->server->notes != NULL && w->routes.routes->holders[0] == ROUTE_HERE;
+    bool goes_on = true;
 
     while (goes_on) {
         uint64_t before = joint_keys_returns(j);
@@ -289,6 +309,15 @@ void joint_call_back_here(struct worker *w)
         c.question = NULL;
         goes_on = joint_keys_returns(j) != before && clock_ticks_ms() < until_ms;
     }
+}
+
+void joint_call_back_here(struct worker *w)
+{
+    if (w->server->notes == NULL)
+        return;
+    if (w->routes.routes->holders[0] == ROUTE_HERE)
+        call_back_here(w, STAY_AT_JOINT_NODE);
+    call_back_here(w, STAY_FOR_SCRIPT);
 }
 
 void joint_recheck(struct exec *x, struct slice name)
@@ -374,11 +403,13 @@ static bool may_leave(struct worker *w, const struct node_question *q, const str
            !is_held_for_flush(w, q) && handover_is_settled(w, key) && lend_is_over(w, key);
 }
 
-/* A question may arrive long after its sender has lost granule 0, for example after a partition. The present
- * joint node would not know its host, so the key would be lost. */
-static bool is_from_joint_node(const struct routes *r, const struct node_question *q)
+/* A question may arrive long after its sender has lost the granule of its host, for example after a
+ * partition. The present holder would not know this host, so the key would be lost. */
+static bool is_from_holder(const struct routes *r, const struct node_question *q, uint64_t host)
 {
-    return r->holders[0] < ROUTE_HERE && node_id_equals(&r->view->members[r->holders[0]].id, q->from);
+    uint16_t holder = hosting_holder(r, host);
+
+    return holder < ROUTE_HERE && node_id_equals(&r->view->members[holder].id, q->from);
 }
 
 /* Gives a key to the joint node. If it cannot leave now, the joint node has to ask again. */
@@ -392,7 +423,8 @@ static void serve_join_key(struct worker *w, const struct node_question *q, cons
 
     joint_begin_alone(w, key);
     /* The item may still be at the previous node, because this one has no room for it. */
-    if (joint_is_busy(w) || (host != 0 && !is_from_joint_node(w->routes.routes, q)) || !may_leave(w, q, key))
+    if (joint_is_busy(w) || (host != 0 && !is_from_holder(w->routes.routes, q, host)) ||
+        !may_leave(w, q, key))
         move_give_no_item(q, out, move_lacks_room(w, key->hash) ? TAKEN_NO_ROOM : TAKEN_LATER);
     else if (!joint_keys_leaves(j, key->db, name, q->from, number, store_scan_place(w->server->store, key),
                                 most, host))
@@ -566,14 +598,14 @@ bool joint_lets_go(struct server *server, bool *granules)
 
     if (going.routes == NULL)
         return true;
-    granules[0] = granules[0] && !hosting_must_stay(server);
     for (unsigned g = 0; g < going.routes->view->rules.granules; g++) {
+        granules[g] = granules[g] && (server->notes == NULL || !hosting_must_stay(server, g));
         if (granules[g])
             joint_keys_close(j, g, until);
     }
     if (joint_keys_sizes(j).away > 0)
         (void)joint_keys_want_all_back(j, is_going, &going);
-    going.waits[0] |= granules[0] && hosting_holds_on(server);
+    hosting_find_held(server, granules, going.waits, going.routes->view->rules.granules);
     for (unsigned g = 0; g < going.routes->view->rules.granules; g++) {
         granules[g] = granules[g] && !going.waits[g];
         some |= granules[g];
@@ -600,10 +632,12 @@ void joint_follow(struct server *server, const struct routes *before, const stru
 
     if (joint_keys_sizes(server->joint_keys).away > 0)
         joint_keys_lose_all(server->joint_keys, has_moved, &move);
-    /* After a joint node has crashed, its standby answers for it only for a while, even if the node restarts
-     * at once. */
+    /* After a crash, a standby answers for the dead host only for a while, even if the node restarts at once.
+     */
     if (server->notes != NULL && now->moved[0] != before->moved[0])
         (void)joint_keys_want_all_back(server->joint_keys, joint_any_key, NULL);
+    else if (server->notes != NULL && joint_keys_sizes(server->joint_keys).away > 0)
+        joint_keys_want_back_if_moved(server->joint_keys, before->moved, now->moved);
 }
 
 static bool is_here_now(void *arg, struct slice name)

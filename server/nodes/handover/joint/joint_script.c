@@ -6,9 +6,11 @@
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/handover/handover_inside.h"
+#include "server/nodes/handover/joint/hosting.h"
 #include "server/nodes/handover/joint/joint_inside.h"
 #include "server/nodes/handover/joint/read_ahead.h"
 #include "server/nodes/locations/joint_keys.h"
+#include "server/nodes/locations/move_notes.h"
 #include "server/nodes/locations/tag_returns.h"
 #include "server/push/park.h"
 #include "server/nodes/remote/ask/key_places.h"
@@ -376,6 +378,7 @@ enum blocker {
     BLOCKER_NONE,
     BLOCKER_MOVES,  /* slots are changing their node, or may soon unless a node recovers from a fault */
     BLOCKER_LINK,   /* a link is being replaced, or the joint node is not known yet */
+    BLOCKER_HOST,   /* the standby does not know the host for scripts yet */
     BLOCKER_FLUSH,  /* a home takes its keys back for a flush */
     BLOCKER_RETURN, /* the keys of its hash tag are on their way home */
     BLOCKER_ANSWER  /* an answer with keys has not left yet, and no worker would send it */
@@ -457,8 +460,43 @@ static bool has_origins(const struct exec *x)
     return atomic_load_explicit(&x->server->modes, memory_order_relaxed) & SERVER_ORIGINS;
 }
 
-/* If the joint node is unavailable, the script stays here, because it may need only its declared keys. So
- * does the part of a split transaction, whose other parts were executed already. */
+/* If the joint node is unavailable, the script stays here, because it may need only its declared keys. */
+static bool leaves_for_joint_node(struct exec *x, uint16_t node)
+{
+    if (node >= ROUTE_HERE || link_is_bad(links_find(x->worker->links, node)) ||
+        (x->session->holding & HOLDS_JOINT) ||
+        !park(x, (span){option_live(x->options, cluster_forward_timeout)}, (span){0}))
+        return false;
+    x->session->holding |= HOLDS_JOINT;
+    return true;
+}
+
+/* A kept guest of an earlier script is returned only when the standby has its changes. This script would
+ * hold that answer back, and so wait in vain for the same key. */
+static bool is_returning_guests(const struct exec *x)
+{
+    return x->server->withheld_moves > 0 && notes_count(x->server->notes, NOTE_GUEST) > 0 &&
+           x->worker->routes.routes->holders[0] != ROUTE_HERE;
+}
+
+bool joint_script_may_begin(struct exec *x)
+{
+    struct worker *w = x->worker;
+    uint16_t node;
+
+    if (x->server->notes == NULL || w->links == NULL || w->links->joint->placed.command == NULL ||
+        w->routes.routes == NULL || x->session->redirects || x->session->gather != NULL || has_origins(x) ||
+        !joint_node(w, &node))
+        return true;
+    switch (hosting_prepare(w)) {
+    case HOSTING_READY: break;
+    case HOSTING_SOON: return !waits_for_blocker(x, BLOCKER_HOST);
+    case HOSTING_IMPOSSIBLE: return !leaves_for_joint_node(x, node);
+    }
+    return !is_returning_guests(x) || !waits_for_blocker(x, BLOCKER_ANSWER);
+}
+
+/* The part of a split transaction stays here, because its other parts were executed already. */
 bool joint_script_may_write(struct exec *x)
 {
     struct links *links = x->worker->links;
@@ -476,10 +514,9 @@ bool joint_script_may_write(struct exec *x)
         return !waits_for_blocker(x, script_blocker(x));
     if (node == ROUTE_NOBODY)
         return !waits_for_blocker(x, BLOCKER_LINK);
-    if (link_is_bad(links_find(links, node)) || (s->holding & HOLDS_JOINT) ||
-        !park(x, (span){option_live(x->options, cluster_forward_timeout)}, (span){0}))
+    if (!leaves_for_joint_node(x, node))
         return true;
-    s->holding |= HOLDS_JOINT | HOLDS_SPLIT_TAG;
+    s->holding |= HOLDS_SPLIT_TAG;
     return false;
 }
 

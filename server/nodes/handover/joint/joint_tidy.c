@@ -147,13 +147,11 @@ static void send_spared(struct worker *w, struct question *q, const struct tidyi
 static void tidy_up(struct worker *w)
 {
     struct clock_sample now;
-    struct tidying t = {.worker = w,
-                        .is_full = store_is_full_of_unevictable(w->exec.store),
-                        .all = w->routes.routes->holders[0] != ROUTE_HERE ||
-                               control_drains(w->server->control) ||
-                               option_live(w->exec.options, joined_keys_max) == 0 ||
-                               (joint_keys_is_closed(w->server->joint_keys, 0, w->steady) &&
-                                notes_count(w->server->notes, NOTE_GUEST) > 0)};
+    struct tidying t = {
+        .worker = w,
+        .is_full = store_is_full_of_unevictable(w->exec.store),
+        .all = w->routes.routes->holders[0] != ROUTE_HERE || control_drains(w->server->control) ||
+               option_live(w->exec.options, joined_keys_max) == 0 || hosting_delays_transfer(w)};
     struct question *q, *next;
 
     clock_sample_now(&now);

@@ -157,13 +157,14 @@ static bool may_use(const struct session *s, struct slice name)
 }
 
 /* A kept key with a host has rules of its own (hosting.h). A guess must not impose them on the question, nor
- * keep granule 0 from moving. */
+ * keep the host's granule from moving. */
 static bool is_harmless(const struct guessing *g, struct slice name)
 {
     struct exec *x = g->search->x;
     uint64_t host = hosting_for(x->worker, x->db, name);
 
-    if (host != 0 && (host != g->question->host || joint_keys_is_closed(x->server->joint_keys, 0, x->steady)))
+    if (host != 0 && (host != g->question->host ||
+                      joint_keys_is_closed(x->server->joint_keys, host_granule(host), x->steady)))
         return false;
     return (g->has_room || !store_is_unevictable(x->store, x->db, name, false)) &&
            (g->may_keep || !store_keeps(x->store, x->db, name));

@@ -10,7 +10,7 @@
 #include "server/core/out.h"
 #include "server/nodes/locations/joint_keys.h"
 
-enum { GRANT_MS = 100, HOST = 42, OTHER_HOST = 44, KEYS_MAX = 10, GENERATION = 7 };
+enum { GRANT_MS = 100, HOST = 42, OTHER_HOST = 46, KEYS_MAX = 10, GENERATION = 7, GRANULE = 5, GRANULES = 8 };
 
 static const struct node_id home_id = {{1}}, joint_id = {{2}};
 static const instant now = {1000}, later = {1000 + 10 * GRANT_MS};
@@ -18,6 +18,19 @@ static struct joint_keys *home, *joint;
 static struct joint_keys_grant grant;
 static struct clock_sample moment;
 static char visited[KEYS_MAX + 1]; /* all names have one letter */
+
+/* All other granules are served, and have not changed. */
+static void follow(unsigned granule, uint32_t generation, bool is_served)
+{
+    uint32_t generations[GRANULES];
+    bool serves[GRANULES];
+
+    for (unsigned g = 0; g < GRANULES; g++) {
+        generations[g] = g == granule ? generation : GENERATION;
+        serves[g] = g != granule || is_served;
+    }
+    joint_keys_follow_hosts(joint, generations, serves, GRANULES);
+}
 
 static int open_both(void **state)
 {
@@ -28,7 +41,7 @@ static int open_both(void **state)
         moment.us[c] = now.ms * 1000;
     assert_true(joint_keys_give_grant(home, &joint_id, joint_keys_process(joint), now, GRANT_MS, &grant));
     assert_true(joint_keys_heard(joint, &home_id, &grant, &moment));
-    joint_keys_follow_host(joint, GENERATION, true);
+    follow(0, GENERATION, true);
     return 0;
 }
 
@@ -71,7 +84,7 @@ static bool visit_back(struct joint_keys_back *back, uint8_t db, struct slice na
 /* Returns the names in the next question. `host` is 0 for keys without notes. */
 static const char *asked_back(uint64_t host)
 {
-    struct joint_keys_back back = {.is_noted = host != 0, .visit = visit_back};
+    struct joint_keys_back back = {.kind = stay_kind_of(host), .visit = visit_back};
 
     visited[0] = '\0';
     if (joint_keys_next_back(home, &back, KEYS_MAX) > 0)
@@ -184,30 +197,30 @@ static enum guest_state state_of(const char *name)
 
 static void noted_guests_wait_while_granule_0_is_not_served(void **state)
 {
-    uint64_t host = joint_keys_host(joint).own;
+    uint64_t host = joint_keys_host(joint, 0).own;
 
     (void)state;
     assert_true(arrives("n", host) && arrives("p", 0));
-    joint_keys_follow_host(joint, GENERATION, false);
+    follow(0, GENERATION, false);
     assert_int_equal(state_of("n"), GUEST_LATE);
     assert_int_equal(state_of("p"), GUEST_HERE);
-    joint_keys_follow_host(joint, GENERATION, true);
+    follow(0, GENERATION, true);
     assert_int_equal(state_of("n"), GUEST_HERE);
-    assert_int_equal(joint_keys_host(joint).own, host);
+    assert_int_equal(joint_keys_host(joint, 0).own, host);
 }
 
 static void other_items_of_granule_0_make_a_new_host(void **state)
 {
-    uint64_t old = joint_keys_host(joint).own;
+    uint64_t old = joint_keys_host(joint, 0).own;
     struct joint_keys_host host;
 
     (void)state;
     assert_true(arrives("n", old) && arrives("p", 0));
     joint_keys_adopts(joint, HOST);
-    joint_keys_host_stays(joint, later.ms);
-    joint_keys_count_question(joint, 1);
-    joint_keys_follow_host(joint, GENERATION + 1, true);
-    host = joint_keys_host(joint);
+    joint_keys_host_stays(joint, old, later.ms);
+    joint_keys_count_question(joint, old, 1);
+    follow(0, GENERATION + 1, true);
+    host = joint_keys_host(joint, 0);
     assert_true(host.own != 0 && host.own != old);
     assert_true(host.adopted == 0 && !host.is_adopting && host.stays_until_ms == 0);
     assert_int_equal(host.questions, 1);
@@ -219,17 +232,69 @@ static void other_items_of_granule_0_make_a_new_host(void **state)
     assert_true(arrives("l", host.own));
 }
 
+static void guests_of_scripts_belong_to_the_granule_of_their_host(void **state)
+{
+    uint64_t host;
+
+    (void)state;
+    assert_false(joint_keys_open_script_host(joint, GRANULE, GENERATION - 1, now));
+    assert_true(joint_keys_open_script_host(joint, GRANULE, GENERATION, now));
+    host = joint_keys_script_host(joint).number;
+    assert_true(stay_kind_of(host) == STAY_FOR_SCRIPT && host_granule(host) == GRANULE);
+    assert_true(arrives("s", host) && arrives("j", joint_keys_host(joint, 0).own));
+    follow(GRANULE, GENERATION, false);
+    assert_true(state_of("s") == GUEST_LATE && state_of("j") == GUEST_HERE);
+    follow(GRANULE, GENERATION + 1, true);
+    assert_true(state_of("s") == GUEST_NOT && state_of("j") == GUEST_HERE);
+    assert_int_equal(joint_keys_script_host(joint).number, 0);
+    assert_false(arrives("l", host));
+}
+
+static void a_host_for_scripts_tells_if_it_is_used_before_it_is_known(void **state)
+{
+    uint64_t old, host;
+
+    (void)state;
+    assert_true(joint_keys_open_script_host(joint, GRANULE, GENERATION, now));
+    old = joint_keys_script_host(joint).number;
+    assert_true(joint_keys_open_script_host(joint, GRANULE + 1, GENERATION, now));
+    assert_false(arrives("l", old));
+    assert_false(joint_keys_script_host(joint).is_used_early);
+    host = joint_keys_use_script_host(joint);
+    joint_keys_on_script_host_known(joint, old);
+    assert_true(joint_keys_script_host(joint).is_used_early);
+    joint_keys_on_script_host_known(joint, host);
+    assert_int_equal(joint_keys_use_script_host(joint), host);
+    assert_false(joint_keys_script_host(joint).is_used_early);
+}
+
+static void hosts_of_several_granules_are_adopted_at_once(void **state)
+{
+    const uint64_t script_host = 4 * (GRANULES_DEFAULT + GRANULE);
+
+    (void)state;
+    joint_keys_adopts(joint, HOST);
+    joint_keys_adopts(joint, script_host);
+    joint_keys_on_adopted(joint, HOST, now.ms);
+    assert_true(joint_keys_answers_for_dead(joint, later.ms));
+    joint_keys_on_adopted(joint, script_host, later.ms);
+    assert_true(joint_keys_answers_for_dead(joint, now.ms));
+    assert_false(joint_keys_answers_for_dead(joint, later.ms));
+    assert_int_equal(joint_keys_host(joint, 0).adopted, HOST);
+    assert_int_equal(joint_keys_host(joint, GRANULE).adopted, script_host);
+}
+
 static void only_the_latest_adoption_ends(void **state)
 {
     (void)state;
     joint_keys_adopts(joint, HOST);
     joint_keys_adopts(joint, OTHER_HOST);
     joint_keys_on_adopted(joint, HOST, later.ms);
-    assert_true(joint_keys_host(joint).is_adopting);
+    assert_true(joint_keys_host(joint, 0).is_adopting);
     joint_keys_on_adopted(joint, OTHER_HOST, later.ms);
-    assert_false(joint_keys_host(joint).is_adopting);
-    assert_int_equal(joint_keys_host(joint).adopted, OTHER_HOST);
-    assert_int_equal(joint_keys_host(joint).adopted_until_ms, later.ms);
+    assert_false(joint_keys_host(joint, 0).is_adopting);
+    assert_int_equal(joint_keys_host(joint, 0).adopted, OTHER_HOST);
+    assert_int_equal(joint_keys_host(joint, 0).adopted_until_ms, later.ms);
 }
 
 static bool is_not_s(void *arg, struct slice name)
@@ -243,7 +308,7 @@ static void a_dismissed_guest_is_remembered_until_its_item_has_left(void **state
     struct out names = {0};
 
     (void)state;
-    assert_true(arrives("n", joint_keys_host(joint).own) && arrives("s", 0));
+    assert_true(arrives("n", joint_keys_host(joint, 0).own) && arrives("s", 0));
     assert_true(joint_keys_asks(joint, 0, slice_of("c"), &home_id, 1));
     joint_keys_dismiss(joint, is_not_s, NULL, &names);
     assert_int_equal(names.len, KEY_NAME_HEAD + 1);
@@ -301,7 +366,7 @@ static void kept_keys_without_notes_are_found(void **state)
 {
     (void)state;
     assert_true(leaves("n", HOST) && leaves("p", 0));
-    assert_true(arrives("n", joint_keys_host(joint).own) && arrives("p", 0));
+    assert_true(arrives("n", joint_keys_host(joint, 0).own) && arrives("p", 0));
     assert_false(joint_keys_lacks_notes(home, is_not_p, NULL, true));
     assert_false(joint_keys_lacks_notes(joint, is_not_p, NULL, true));
     assert_true(leaves("a", 0) && leaves("b", 0) && arrives("a", 0));
@@ -324,6 +389,9 @@ int main(void)
         TEST(keys_of_a_dead_node_are_asked_back_host_by_host),
         TEST(noted_guests_wait_while_granule_0_is_not_served),
         TEST(other_items_of_granule_0_make_a_new_host),
+        TEST(guests_of_scripts_belong_to_the_granule_of_their_host),
+        TEST(a_host_for_scripts_tells_if_it_is_used_before_it_is_known),
+        TEST(hosts_of_several_granules_are_adopted_at_once),
         TEST(only_the_latest_adoption_ends),
         TEST(a_dismissed_guest_is_remembered_until_its_item_has_left),
         TEST(a_worker_with_older_routes_does_not_ask_the_previous_home),

@@ -56,6 +56,23 @@ static void a_manifest_arrives_with_all_its_fields(void **state)
     assert_true(got.granules[1].data_epoch.number == 0 && !got.granules[1].has_items);
 }
 
+static void only_a_standby_that_knows_them_gets_a_host_for_scripts(void **state)
+{
+    (void)state;
+    sent.script_host = UINT64_MAX - 3;
+    sent.granules[5].data_epoch.number = 1;
+    manifest_put(&out, &sent, false, FEED_KNOWS_SCRIPT_HOSTS);
+    assert_false(takes(MANIFEST_HEAD + 2));
+    assert_true(takes(out.len));
+    assert_true(got.script_host == sent.script_host && got.granules[5].data_epoch.number == 1);
+
+    out_free(&out);
+    manifest_put(&out, &sent, false, FEED_KNOWS_FLUSHES);
+    assert_int_equal(out.len, MANIFEST_HEAD + MANIFEST_ENTRY); /* the format of 0.4.0 */
+    assert_true(takes(out.len));
+    assert_int_equal(got.script_host, 0);
+}
+
 static void a_manifest_that_is_cut_is_refused(void **state)
 {
     (void)state;
@@ -135,6 +152,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(a_manifest_arrives_with_all_its_fields, clear),
+        cmocka_unit_test_teardown(only_a_standby_that_knows_them_gets_a_host_for_scripts, clear),
         cmocka_unit_test_teardown(a_manifest_that_is_cut_is_refused, clear),
         cmocka_unit_test_teardown(a_manifest_with_numbers_that_are_too_large_is_refused, clear),
         cmocka_unit_test_teardown(a_standby_gets_the_flushes_or_no_source, clear),
