@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 static uint64_t least(uint64_t a, uint64_t b)
@@ -122,11 +123,15 @@ static uint64_t limit_of_groups(const struct resource *resource, const char *roo
 
 /* ---- memory ---- */
 
+static uint64_t physical_memory(void)
+{
+    return (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
+}
+
 struct machine_memory machine_memory(const char *root)
 {
     static const struct resource memory = {"memory", memory_limit};
-    uint64_t all = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE),
-             group = limit_of_groups(&memory, root);
+    uint64_t all = physical_memory(), group = limit_of_groups(&memory, root);
 
     return group < all ? (struct machine_memory){group, group} : (struct machine_memory){all, 0};
 }
@@ -140,6 +145,42 @@ uint64_t machine_memory_for_cache(const struct machine_memory *memory)
     if (memory->group == 0)
         return memory->bytes;
     return part < memory->group / 2 ? memory->group - part : memory->group / 2;
+}
+
+/* The log, the index and the lists of a policy need addresses for the case that all values are tiny, and the
+ * heap for the case that all are large. */
+uint64_t machine_memory_by_limits(void)
+{
+    enum { ADDRESSES_PER_BYTE = 4 };
+    struct rlimit all, writable;
+    rlim_t limit;
+
+    if (getrlimit(RLIMIT_AS, &all) != 0 || getrlimit(RLIMIT_DATA, &writable) != 0)
+        return UINT64_MAX;
+    limit = least(all.rlim_cur, writable.rlim_cur);
+    return limit == RLIM_INFINITY ? UINT64_MAX : limit / ADDRESSES_PER_BYTE;
+}
+
+static bool overcommit_is_off(void)
+{
+    uint64_t mode;
+
+    return read_numbers("/proc/sys/vm", "overcommit_memory", &mode, 1) && mode == 2;
+}
+
+bool machine_limits_addresses(void)
+{
+    return machine_memory_by_limits() != UINT64_MAX || overcommit_is_off();
+}
+
+/* Without overcommit, other processes could not use what this one has reserved. Below a low limit, the
+ * program and its threads need the rest. A virtual machine may get more memory while it runs. */
+uint64_t machine_memory_to_address(uint64_t maxmemory)
+{
+    enum { LOW = 256 << 20 };
+    uint64_t most = least(machine_memory_by_limits(), 2 * physical_memory());
+
+    return most < maxmemory || most < LOW || overcommit_is_off() ? maxmemory : most;
 }
 
 bool machine_has_huge_pages(const char *root)

@@ -19,6 +19,15 @@ struct machine_memory machine_memory(const char *root);
  * sockets and page tables, and the kernel kills a process that exceeds it. */
 uint64_t machine_memory_for_cache(const struct machine_memory *memory);
 
+/* Returns the largest maxmemory for which the limits of the process leave enough addresses (ulimit -v and
+ * ulimit -d), or UINT64_MAX if it has no such limit. */
+uint64_t machine_memory_by_limits(void);
+/* Returns true if reserved addresses are scarce: because of those limits, or of vm.overcommit_memory=2. */
+bool machine_limits_addresses(void);
+/* Returns for how much memory a store with this maxmemory should reserve addresses, so that the option can be
+ * raised later. The result is at least `maxmemory`. */
+uint64_t machine_memory_to_address(uint64_t maxmemory);
+
 /* Returns false if the operator has turned huge pages off. MADV_COLLAPSE would make them all the same. */
 bool machine_has_huge_pages(const char *root);
 

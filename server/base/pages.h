@@ -22,6 +22,20 @@
 
 enum { PAGE_HUGE = 2 << 20 };
 
+/* Some ARM and POWER systems have pages of 16 or 64 KB. */
+static inline size_t pages_size(void)
+{
+    return (size_t)sysconf(_SC_PAGESIZE);
+}
+static inline uintptr_t pages_round_down(uintptr_t bytes)
+{
+    return bytes & ~(pages_size() - 1);
+}
+static inline uintptr_t pages_round_up(uintptr_t bytes)
+{
+    return pages_round_down(bytes + pages_size() - 1);
+}
+
 /* A large region begins at the beginning of a huge page. But it gets small pages, even if the system uses
  * huge ones for everything. Otherwise, each table that is nearly empty would need 2 MB. */
 static inline void *pages_map(size_t bytes, int protection)
@@ -32,12 +46,12 @@ static inline void *pages_map(size_t bytes, int protection)
     if (p == MAP_FAILED)
         return NULL;
     if (more > 0) {
-        size_t page = (size_t)sysconf(_SC_PAGESIZE), before = (0 - (uintptr_t)p) % PAGE_HUGE;
+        size_t before = (0 - (uintptr_t)p) % PAGE_HUGE;
 
         if (before > 0)
             munmap(p, before);
         p += before;
-        munmap(p + (bytes + page - 1) / page * page, more - before);
+        munmap(p + pages_round_up(bytes), more - before);
     }
     madvise(p, bytes, MADV_NOHUGEPAGE);
     return p;
@@ -61,32 +75,11 @@ static inline void *pages_reserve_struct(size_t bytes)
     return p;
 }
 
-/* Makes a part of a region writable. Returns false if the system does not allow the process so much
- * memory. */
-static inline bool pages_open(void *region, size_t from, size_t bytes)
+/* Makes the beginning of a read-only region writable. Only writable pages count for LimitDATA= and
+ * vm.overcommit_memory=2. Returns false if the system does not allow the process so much memory. */
+static inline bool pages_open(void *region, size_t bytes)
 {
-    const uintptr_t page = 4095;
-    uintptr_t begin = ((uintptr_t)region + from) & ~page;
-    uintptr_t end = ((uintptr_t)region + from + bytes + page) & ~page;
-
-    return mprotect((void *)begin, end - begin, PROT_READ | PROT_WRITE) == 0;
-}
-
-/* Like pages_reserve(), but only the first `usable` bytes are writable. This is necessary if LimitDATA=
- * or vm.overcommit_memory=2 limits the writable memory of a process, because read-only pages do not
- * count. Lock-free readers may read the rest and find zeros. */
-static inline void *pages_reserve_part(size_t bytes, size_t usable)
-{
-    void *p;
-
-    if (usable >= bytes)
-        return pages_reserve(bytes);
-    if ((p = pages_map(bytes, PROT_READ)) == NULL)
-        return NULL;
-    if (pages_open(p, 0, usable))
-        return p;
-    munmap(p, bytes);
-    return NULL;
+    return mprotect(region, pages_round_up(bytes), PROT_READ | PROT_WRITE) == 0;
 }
 
 /* Call this when a region that fills from its start has grown from `before` to `now` bytes. It requests
@@ -125,8 +118,13 @@ static inline void *pages_calloc_huge(size_t bytes)
  * gets small pages again. */
 static inline void pages_shrunk(void *region, size_t before, size_t now)
 {
-    madvise((uint8_t *)region + now, before - now, MADV_NOHUGEPAGE);
-    madvise((uint8_t *)region + now, before - now, MADV_DONTNEED);
+    size_t whole = pages_round_up(now) < before ? pages_round_up(now) : before;
+
+    memset((uint8_t *)region + now, 0, whole - now);
+    if (whole == before)
+        return;
+    madvise((uint8_t *)region + whole, before - whole, MADV_NOHUGEPAGE);
+    madvise((uint8_t *)region + whole, before - whole, MADV_DONTNEED);
 }
 
 /* Releases the addresses. `pages` may be NULL. */

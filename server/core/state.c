@@ -72,8 +72,9 @@ static _Atomic uint64_t memory_there; /* the memory that the cache may use if ma
 struct machine_memory server_look_at_memory(void)
 {
     struct machine_memory memory = machine_memory("");
+    uint64_t there = machine_memory_for_cache(&memory), allowed = machine_memory_by_limits();
 
-    atomic_store_explicit(&memory_there, machine_memory_for_cache(&memory), memory_order_relaxed);
+    atomic_store_explicit(&memory_there, there < allowed ? there : allowed, memory_order_relaxed);
     return memory;
 }
 

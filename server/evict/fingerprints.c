@@ -526,10 +526,10 @@ size_t fingerprints_bytes(const struct fingerprints *p)
 
 bool fingerprints_are_untouched(const struct fingerprints *p)
 {
-    enum { LARGE = 256 * 1024, PAGE = 4096, ENTRIES_PER_PAGE = 4 };
+    enum { LARGE = 256 * 1024, ENTRIES_PER_PAGE = 4 };
     size_t bytes = p->tables[0].count * sizeof(struct bucket);
 
-    return bytes >= LARGE && p->tables[0].entries < bytes / PAGE * ENTRIES_PER_PAGE;
+    return bytes >= LARGE && p->tables[0].entries < bytes / pages_size() * ENTRIES_PER_PAGE;
 }
 
 void fingerprints_check(const struct fingerprints *p)

@@ -11,8 +11,7 @@
 enum {
     BUCKETS_PER_ENTRY = 2,
     BUCKETS_MIN = 16,
-    STEP = 512, /* entries that get memory, or return it, at once. Their buckets fill a page */
-    ENTRIES_MAX = (1 + GROUPS_HIDDEN_FACTOR) * GROUPS_NOTED_MAX + STEP,
+    STEP = 512, /* entries that get memory, or return it, at once. Their buckets fill 4 KB */
 };
 
 static size_t entries_bytes(uint32_t entries)
@@ -25,18 +24,19 @@ static size_t buckets_bytes(uint32_t entries)
     return (size_t)entries * BUCKETS_PER_ENTRY * sizeof(uint32_t);
 }
 
-bool drop_table_init(struct drop_table *t)
+bool drop_table_init(struct drop_table *t, uint32_t entries_max)
 {
-    t->entries = pages_map(entries_bytes(ENTRIES_MAX), PROT_READ);
-    t->buckets = pages_map(buckets_bytes(ENTRIES_MAX), PROT_READ);
+    t->addressed = entries_max + STEP;
+    t->entries = pages_map(entries_bytes(t->addressed), PROT_READ);
+    t->buckets = pages_map(buckets_bytes(t->addressed), PROT_READ);
     STORE(t->buckets_len, BUCKETS_MIN);
     return t->entries != NULL && t->buckets != NULL;
 }
 
 void drop_table_destroy(struct drop_table *t)
 {
-    pages_release(t->entries, entries_bytes(ENTRIES_MAX));
-    pages_release((void *)t->buckets, buckets_bytes(ENTRIES_MAX));
+    pages_release(t->entries, entries_bytes(t->addressed));
+    pages_release((void *)t->buckets, buckets_bytes(t->addressed));
 }
 
 uint64_t drop_table_bytes(const struct drop_table *t)
@@ -53,11 +53,11 @@ bool drop_table_reserve(struct drop_table *t, uint32_t more)
 {
     uint32_t wanted = backing_for(LOAD(t->len) + more);
 
-    CHECK(wanted <= ENTRIES_MAX);
+    CHECK(wanted <= t->addressed);
     if (wanted <= LOAD(t->backed))
         return true;
-    if (!pages_open(t->entries, 0, entries_bytes(wanted)) ||
-        !pages_open((void *)t->buckets, 0, buckets_bytes(wanted)))
+    if (!pages_open(t->entries, entries_bytes(wanted)) ||
+        !pages_open((void *)t->buckets, buckets_bytes(wanted)))
         return false;
     STORE(t->backed, wanted);
     return true;

@@ -55,10 +55,11 @@ struct drop_table {
         uint32_t oldest, newest, len;
     } lists[2];
     _Atomic uint32_t backed; /* number of entries that have memory */
+    uint32_t addressed;      /* number of entries that have addresses */
 };
 
 /* Returns false if there are not enough free addresses. */
-bool drop_table_init(struct drop_table *table);
+bool drop_table_init(struct drop_table *table, uint32_t entries_max);
 void drop_table_destroy(struct drop_table *table);
 uint64_t drop_table_bytes(const struct drop_table *table);
 

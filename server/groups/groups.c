@@ -44,7 +44,16 @@ struct groups {
 #define LOAD(at)     atomic_load_explicit(&(at), memory_order_relaxed)
 #define STORE(at, v) atomic_store_explicit(&(at), (v), memory_order_relaxed)
 
-struct groups *groups_new(uint64_t seed)
+static uint32_t limit_for(uint64_t memory)
+{
+    uint64_t limit = memory / GROUPS_MEMORY_PER_ENTRY;
+
+    return limit < GROUPS_PER_DROP_MAX ? GROUPS_PER_DROP_MAX
+           : limit < GROUPS_NOTED_MAX  ? (uint32_t)limit
+                                       : GROUPS_NOTED_MAX;
+}
+
+struct groups *groups_new(uint64_t seed, uint64_t memory_max)
 {
     struct groups *g = calloc(1, sizeof *g);
 
@@ -54,7 +63,7 @@ struct groups *groups_new(uint64_t seed)
     g->limit = GROUPS_PER_DROP_MAX;
     g->last_number = wrap_start(32); /* herd protection stores the lower half */
     pthread_mutex_init(&g->lock, NULL);
-    if (!drop_table_init(&g->table))
+    if (!drop_table_init(&g->table, (1 + GROUPS_HIDDEN_FACTOR) * limit_for(memory_max)))
         groups_free(&g);
     return g;
 }
@@ -75,12 +84,9 @@ void groups_free(struct groups **groups)
 
 void groups_set_memory(struct groups *g, uint64_t bytes)
 {
-    uint64_t limit = bytes / GROUPS_MEMORY_PER_ENTRY;
     LOCKED(&g->lock);
 
-    g->limit = limit < GROUPS_PER_DROP_MAX ? GROUPS_PER_DROP_MAX
-               : limit < GROUPS_NOTED_MAX  ? (uint32_t)limit
-                                           : GROUPS_NOTED_MAX;
+    g->limit = limit_for(bytes);
 }
 
 uint32_t groups_limit(const struct groups *g)

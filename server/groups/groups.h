@@ -58,8 +58,8 @@ struct group_drop {
     const char *who; /* for CORRAL WHY: which groups, and which client has dropped them. NULL: not known */
 };
 
-/* Returns NULL if there is not enough memory. */
-struct groups *groups_new(uint64_t seed);
+/* groups_set_memory() must never get more than `memory_max`. Returns NULL if there is not enough memory. */
+struct groups *groups_new(uint64_t seed, uint64_t memory_max);
 void groups_free(struct groups **groups);
 /* Sets the size of the store, which limits the number of entries. */
 void groups_set_memory(struct groups *groups, uint64_t bytes);

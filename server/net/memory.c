@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "config.h"
+#include "server/base/pages.h"
 #include "server/base/process/spent_pages.h"
 #include "server/net/group_io.h"
 #include "server/net/overload.h"
@@ -260,8 +261,7 @@ static uint64_t buffers_of_workers(const struct server *server)
 
 void memory_use_more(struct server *server, uint32_t *used, size_t len)
 {
-    enum { PAGE_BYTES = 4096 };
-    uint32_t now = (uint32_t)(len + PAGE_BYTES - 1) / PAGE_BYTES * PAGE_BYTES;
+    uint32_t now = (uint32_t)pages_round_up(len);
 
     atomic_fetch_add_explicit(&server->touched_bytes, now - *used, memory_order_relaxed);
     *used = now;

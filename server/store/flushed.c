@@ -19,12 +19,10 @@
 #include "server/base/pages.h"
 #include "server/store/visits.h"
 
-#define LATER_BYTES ((size_t)2 * INDEX_BUCKETS_MAX * BUCKET_SLOTS / 8 + 64)
-
 static void end(struct shard *s, struct flush *f)
 {
     atomic_store_explicit(&f->under_way, false, memory_order_relaxed);
-    pages_release(f->later, LATER_BYTES);
+    pages_release(f->later, index_bitmap_bytes(&s->index));
     f->later = NULL;
     f->left = (struct store_db_count){0, 0};
     atomic_fetch_sub_explicit(&s->hides, 1, memory_order_relaxed);
@@ -40,7 +38,7 @@ void flushed_begin(struct shard *s, uint8_t db)
     if (f->left.items == 0)
         return;
     f->position = 0;
-    f->later = pages_reserve(LATER_BYTES);
+    f->later = pages_reserve(index_bitmap_bytes(&s->index));
     atomic_store_explicit(&f->under_way, true, memory_order_relaxed);
     atomic_fetch_add_explicit(&s->hides, 1, memory_order_relaxed);
     while (f->later == NULL &&

@@ -21,15 +21,28 @@ enum {
     MERGED_MAX = 3 * BUCKET_SLOTS,
 };
 
-static const size_t REGION = (size_t)INDEX_BUCKETS_MAX * sizeof(struct bucket);
+static uint32_t buckets_in(uint64_t bytes)
+{
+    uint64_t buckets = BUCKETS_AT_START + bytes / sizeof(struct bucket);
 
+    return buckets < INDEX_BUCKETS_MAX ? (uint32_t)buckets : INDEX_BUCKETS_MAX;
+}
+
+static uint32_t buckets_per_page(void)
+{
+    return (uint32_t)(pages_size() / sizeof(struct bucket));
+}
+
+/* The smallest items have 8 bytes. Even then, the buckets take less than 3/8 of the memory, and the overflow
+ * buckets less than a fifth. */
 bool index_init(struct index *ix, uint64_t memory, slot_moved *moved, hash_of_ref *hash_of,
                 prefetch_ref *prefetch, bucket_split *split, void *arg)
 {
     memset(ix, 0, sizeof *ix);
-    ix->max = memory < REGION ? (uint32_t)(memory / sizeof(struct bucket)) : INDEX_BUCKETS_MAX;
-    ix->buckets = pages_reserve_part(REGION, ix->max * sizeof(struct bucket));
-    ix->overflow = pages_reserve_part(REGION, ix->max * sizeof(struct bucket));
+    ix->max = buckets_in(memory / 8 * 3);
+    ix->overflow_max = buckets_in(memory / 5);
+    ix->buckets = pages_reserve(ix->max * sizeof(struct bucket));
+    ix->overflow = pages_reserve(ix->overflow_max * sizeof(struct bucket));
     if (ix->buckets == NULL || ix->overflow == NULL) {
         index_destroy(ix);
         return false;
@@ -47,8 +60,8 @@ bool index_init(struct index *ix, uint64_t memory, slot_moved *moved, hash_of_re
 
 void index_destroy(struct index *ix)
 {
-    pages_release(ix->buckets, REGION);
-    pages_release(ix->overflow, REGION);
+    pages_release(ix->buckets, ix->max * sizeof(struct bucket));
+    pages_release(ix->overflow, ix->overflow_max * sizeof(struct bucket));
     ix->buckets = ix->overflow = NULL;
 }
 
@@ -74,12 +87,12 @@ static void new_generation(struct index *ix, uint32_t buckets)
 
 uint32_t index_trim(struct index *ix, uint32_t *first)
 {
-    enum { GRAIN = 4096 / sizeof(struct bucket), AT_ONCE = 64 * GRAIN };
-    uint32_t n = (buckets_now(ix) + GRAIN - 1) / GRAIN * GRAIN;
+    enum { AT_ONCE = 256 * 1024 / sizeof(struct bucket) };
+    uint32_t grain = buckets_per_page(), n = (buckets_now(ix) + grain - 1) / grain * grain;
 
-    if (ix->backed < n + GRAIN)
+    if (ix->backed < n + grain)
         return 0;
-    *first = ix->backed - n > AT_ONCE ? (ix->backed - AT_ONCE) / GRAIN * GRAIN : n;
+    *first = ix->backed - n > AT_ONCE ? (ix->backed - AT_ONCE) / grain * grain : n;
     uint32_t count = ix->backed - *first;
     new_generation(ix, buckets_now(ix));
     pages_shrunk(ix->buckets, ix->backed * sizeof(struct bucket), *first * sizeof(struct bucket));
@@ -105,8 +118,8 @@ void index_clear(struct index *ix)
 
 static uint32_t number_of(const struct index *ix, const struct bucket *b)
 {
-    if (b >= ix->overflow && b < ix->overflow + INDEX_BUCKETS_MAX)
-        return (uint32_t)(b - ix->overflow) + INDEX_BUCKETS_MAX;
+    if (b >= ix->overflow && b < ix->overflow + ix->overflow_max)
+        return (uint32_t)(b - ix->overflow) + ix->max;
     return (uint32_t)(b - ix->buckets);
 }
 
@@ -118,7 +131,7 @@ static slot_id id_of(const struct index *ix, const struct bucket *b, unsigned sl
 struct bucket *index_bucket(const struct index *ix, slot_id id)
 {
     uint32_t number = (id - 1) / BUCKET_SLOTS;
-    return number < INDEX_BUCKETS_MAX ? &ix->buckets[number] : &ix->overflow[number - INDEX_BUCKETS_MAX];
+    return number < ix->max ? &ix->buckets[number] : &ix->overflow[number - ix->max];
 }
 
 static struct bucket *home_of(const struct index *ix, uint64_t hash)
@@ -233,7 +246,7 @@ static struct bucket *overflow_new(struct index *ix)
 
     if (number != 0)
         free_list_take(ix, number);
-    else if (ix->overflow_used < ix->max)
+    else if (ix->overflow_used < ix->overflow_max)
         number = ix->overflow_used++;
     else
         return NULL;
@@ -286,9 +299,10 @@ static void overflow_lower(struct index *ix, struct bucket *top)
 
 bool index_trim_overflow(struct index *ix)
 {
-    enum { AT_ONCE = 32, GRAIN = 4096 / sizeof(struct bucket) };
+    enum { AT_ONCE = 32 };
+    uint32_t grain = buckets_per_page();
     /* if the table shrinks fast, these buckets may soon be free without moving */
-    uint32_t wanted = 2 * ix->overflow_live + GRAIN;
+    uint32_t wanted = 2 * ix->overflow_live + grain;
 
     for (unsigned i = 0; i < AT_ONCE && ix->overflow_used > wanted; i++) {
         uint32_t number = ix->overflow_used - 1;
@@ -298,8 +312,8 @@ bool index_trim_overflow(struct index *ix)
         free_list_take(ix, number);
         ix->overflow_used--;
     }
-    uint32_t keep = (ix->overflow_used + GRAIN - 1) / GRAIN * GRAIN;
-    if (keep + GRAIN <= ix->overflow_backed) {
+    uint32_t keep = (ix->overflow_used + grain - 1) / grain * grain;
+    if (keep + grain <= ix->overflow_backed) {
         new_generation(ix, buckets_now(ix));
         pages_shrunk(ix->overflow, ix->overflow_backed * sizeof(struct bucket), keep * sizeof(struct bucket));
         ix->overflow_backed = keep;
@@ -483,7 +497,7 @@ bool index_shrink(struct index *ix)
 
 slot_id index_insert(struct index *ix, uint64_t hash, item_ref ref)
 {
-    if (ix->overflow_used + 2 >= ix->max && ix->overflow_free == 0)
+    if (ix->overflow_used + 2 >= ix->overflow_max && ix->overflow_free == 0)
         return 0;
     if ((ix->items + 1) * 10 > (uint64_t)buckets_now(ix) * FILL_TENTHS)
         split(ix);

@@ -67,17 +67,16 @@ struct index {
     /* the low half contains the number of used buckets, the high half a generation. A flush starts a new
      * generation */
     _Atomic uint64_t shape;
-    struct bucket *buckets;  /* addresses are reserved for INDEX_BUCKETS_MAX */
-    struct bucket *overflow; /* addresses are reserved for as many overflow buckets. Number 0 is never used */
+    struct bucket *buckets;  /* addresses are reserved for `max` of them */
+    struct bucket *overflow; /* and here for `overflow_max`. Number 0 is never used */
+    uint32_t max, overflow_max;
     slot_moved *moved;
     hash_of_ref *hash_of;
     prefetch_ref *prefetch;
     bucket_split *split;
-    void *arg;
     /* Here ends the cache line that readers use. Writers change the rest. */
 
-    /* limit for used buckets of each kind. It is INDEX_BUCKETS_MAX unless memory is limited */
-    uint32_t max;
+    void *arg;
     /* buckets that have memory: the used ones, and those that are left over after the table has shrunk */
     uint32_t backed;
     uint32_t overflow_used; /* highest number of overflow buckets so far, including number 0 */
@@ -89,10 +88,21 @@ struct index {
     uint64_t items;
 };
 
-/* Each kind of buckets uses at most `memory` bytes. Returns false if there are not enough free addresses. */
+/* The table can grow until it fills `memory` bytes together with its items. Returns false if there are not
+ * enough free addresses. */
 bool index_init(struct index *ix, uint64_t memory, slot_moved *moved, hash_of_ref *hash_of,
                 prefetch_ref *prefetch, bucket_split *split, void *arg);
 void index_destroy(struct index *ix);
+/* Returns a number above all slot numbers of this table. */
+static inline size_t index_slots_max(const struct index *ix)
+{
+    return ((size_t)ix->max + ix->overflow_max) * BUCKET_SLOTS + 1;
+}
+/* Returns the size of a table with one bit for each slot. */
+static inline size_t index_bitmap_bytes(const struct index *ix)
+{
+    return (index_slots_max(ix) / 64 + 1) * sizeof(uint64_t);
+}
 /* Returns the bytes that use memory. Addresses that are only reserved do not count. */
 uint64_t index_bytes(const struct index *ix);
 /* Makes the table smaller, by a few buckets per call. Removing an item does not merge any buckets. Returns
@@ -150,7 +160,7 @@ static inline struct bucket *bucket_next(const struct index *ix, const struct bu
     if (!(racy_load8(&b->chain) & BUCKET_CHAINED))
         return NULL;
     uint32_t number = racy_load32(&b->refs[BUCKET_LINK_SLOT]);
-    return number < INDEX_BUCKETS_MAX ? &ix->overflow[number] : NULL;
+    return number < ix->overflow_max ? &ix->overflow[number] : NULL;
 }
 
 /* Hit bits. Readers change them without a lock, and write only if a bit really changes. */

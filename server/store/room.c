@@ -5,6 +5,7 @@
 #include <sys/mman.h>
 
 #include "server/base/check.h"
+#include "server/base/pages.h"
 #include "server/store/dropped.h"
 #include "server/store/eviction/policy_change.h"
 #include "server/store/eviction/overdraft.h"
@@ -467,8 +468,8 @@ bool shard_trim_index(struct shard *s)
          * whole pages. */
         uintptr_t from = (uintptr_t)(s->host.nodes + (size_t)first * BUCKET_SLOTS + 1);
         uintptr_t to = (uintptr_t)(s->host.nodes + ((size_t)first + count) * BUCKET_SLOTS + 1);
-        from = (from + 4095) & ~(uintptr_t)4095;
-        to &= ~(uintptr_t)4095;
+        from = pages_round_up(from);
+        to = pages_round_down(to);
         if (from < to)
             madvise((void *)from, to - from, MADV_DONTNEED);
     }

@@ -63,10 +63,6 @@ static void on_bucket_split(void *arg, uint32_t one, uint32_t other)
 
 bool shard_init(struct shard *s, struct segment_pool *pool, uint64_t seed, uint64_t memory)
 {
-    /* Even with the smallest items, the buckets of the index need less than half of the memory, and so do the
-     * overflow buckets. */
-    uint64_t index = memory / 2;
-
     memset(s, 0, sizeof *s);
     pthread_mutex_init(&s->lock, NULL);
     s->seed = seed;
@@ -75,7 +71,7 @@ bool shard_init(struct shard *s, struct segment_pool *pool, uint64_t seed, uint6
     if (s->log_item_max > ITEM_VALUE_MAX)
         s->log_item_max = ITEM_VALUE_MAX;
     evict_host_init(s);
-    return index_init(&s->index, index, on_slot_moved, hash_of, prefetch_item, on_bucket_split, s) &&
+    return index_init(&s->index, memory, on_slot_moved, hash_of, prefetch_item, on_bucket_split, s) &&
            segment_log_init(&s->log, pool);
 }
 
@@ -402,18 +398,8 @@ void shard_drain_touches(struct shard *s, struct touch_ring *ring)
 /* Reserves one node for each slot: first those of the buckets, then those of the overflow buckets. */
 static bool reserve_nodes(struct shard *s)
 {
-    size_t half = (size_t)INDEX_BUCKETS_MAX * BUCKET_SLOTS * sizeof(uint64_t);
-    size_t usable = ((size_t)s->index.max * BUCKET_SLOTS + 1) * sizeof(uint64_t);
-
-    if (s->host.nodes != NULL)
-        return true;
-    if (s->index.max == INDEX_BUCKETS_MAX)
-        usable = 2 * half;
-    s->host.nodes = pages_reserve_part(2 * half, usable);
-    if (s->host.nodes == NULL)
-        return false;
-    s->nodes_bytes = 2 * half;
-    return usable == 2 * half || pages_open(s->host.nodes, half, usable);
+    s->nodes_bytes = index_slots_max(&s->index) * sizeof *s->host.nodes;
+    return s->host.nodes != NULL || (s->host.nodes = pages_reserve(s->nodes_bytes)) != NULL;
 }
 
 /* Frees the old policy. But if the new policy will receive the items in the old policy's order, `change`

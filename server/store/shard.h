@@ -86,6 +86,7 @@ struct policy_change {
     struct evict_policy *from;
     /* one bit per slot, set if the new policy knows the item. NULL: no change is running */
     uint64_t *handed;
+    size_t handed_bytes;
     uint64_t left;                      /* items that the new policy does not know yet */
     struct policy_change_place *places; /* the segments of the log when the change began, oldest first */
     uint32_t places_len, place, at;
@@ -289,8 +290,7 @@ static inline unsigned shard_flushes(const struct shard *s)
     return atomic_load_explicit(&s->hides, memory_order_relaxed) & HIDES_FLUSHED;
 }
 
-/* `memory` is the highest share that the shard can ever get. UINT64_MAX: as much as it can address.
- * Returns false if there is not enough memory. */
+/* `memory` is the highest share that the shard can ever get. Returns false if there is not enough memory. */
 bool shard_init(struct shard *s, struct segment_pool *pool, uint64_t seed, uint64_t memory);
 void shard_destroy(struct shard *s);
 /* Computes the shard's capacity and limit. Call this after the index or the policy has grown, or the memory

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "server/base/check.h"
+#include "server/base/machine.h"
 #include "server/groups/groups.h"
 #include "server/store/dropped.h"
 #include "server/store/eviction/policy_change.h"
@@ -23,7 +24,9 @@ enum {
     SHARD_BYTES_MIN = 32 * MIB, /* smaller shards waste more memory than the additional locks are worth */
     POOL_BYTES_MIN = 256 * MIB,
     SEGMENTS_WANTED = 512, /* segments of a shard. With so many, a few half-full ones hardly matter */
-    LOG_SPARE = 16 * MIB,  /* additional addresses of a pool, for segments that are being moved */
+    /* Additional addresses: for the overdraft of a small store, and for segments that are being moved. */
+    SPARE_BYTES = 16 * MIB,
+    SPARE_SEGMENTS = 8, /* of each shard */
 };
 /* An arena can address twice as much, so the limit can be raised at run time. */
 #define POOL_BYTES_MAX  (UINT64_C(8) << 30)
@@ -77,22 +80,34 @@ static void destroy_shards(struct store *store)
         segment_pool_destroy(&store->pools[--store->pools_len]);
 }
 
+/* Returns the most memory that the index of a shard can fill together with its items. A linked policy needs
+ * over a third of the memory of tiny items for its lists. If addresses are scarce, the heap gets that part.
+ */
+static uint64_t index_share(const struct store_config *c, uint64_t memory, uint32_t shards)
+{
+    uint64_t share = (memory + SPARE_BYTES) / shards;
+
+    return c->policy != NULL && c->policy->linked && machine_limits_addresses() ? share / 3 * 2 : share;
+}
+
 /* Creates all pools and shards, or none if one of them fails. They get addresses for `memory` bytes together.
- * UINT64_MAX: for as much as they can address. */
+ */
 static bool make_shards(struct store *store, const struct store_config *c, uint64_t memory)
 {
     uint32_t shards = choose_shards(c), pools = choose_pools(c, shards), each = shards / pools;
+    uint32_t segment_bytes = choose_segment(c, shards);
     uint64_t arena =
-        memory == UINT64_MAX ? memory : (memory + memory / 4) / pools + (uint64_t)each * LOG_SPARE;
+        (memory + memory / 8) / pools + SPARE_BYTES + (uint64_t)each * SPARE_SEGMENTS * segment_bytes;
+    uint64_t share = index_share(c, memory, shards);
     bool ok = true;
 
     store->memory_addressable = memory < pools * POOL_BUDGET_MAX ? memory : pools * POOL_BUDGET_MAX;
     while (ok && store->pools_len < pools)
-        ok = segment_pool_init(&store->pools[store->pools_len++], choose_segment(c, shards), arena, each);
+        ok = segment_pool_init(&store->pools[store->pools_len++], segment_bytes, arena, each);
     for (; ok && store->shards_len < shards; store->shards_len++) {
         struct shard *s = &store->shards[store->shards_len];
 
-        ok = shard_init(s, &store->pools[store->shards_len / each], store->seed, memory / shards);
+        ok = shard_init(s, &store->pools[store->shards_len / each], store->seed, share);
         s->store = store;
     }
     if (!ok)
@@ -120,6 +135,7 @@ static struct store *allocate_store(uint32_t shards, uint32_t pools)
 struct store *store_new(const struct store_config *config, char *err, size_t err_len)
 {
     uint32_t shards = choose_shards(config), pools = choose_pools(config, shards);
+    uint64_t addressed = machine_memory_to_address(config->memory_max);
     struct store *store = allocate_store(shards, pools);
 
     if (store == NULL) {
@@ -134,7 +150,7 @@ struct store *store_new(const struct store_config *config, char *err, size_t err
     pthread_mutex_init(&store->marks_lock, NULL);
     pthread_mutex_init(&store->kept.duplicates_lock, NULL);
     training_init(store);
-    if (!sampling_init(store) || (store->groups = groups_new(config->seed)) == NULL ||
+    if (!sampling_init(store) || (store->groups = groups_new(config->seed, addressed)) == NULL ||
         (config->has_write_times && (store->write_times = write_times_new()) == NULL)) {
         snprintf(err, err_len, "no memory for the store");
         store_free(&store);
@@ -145,13 +161,12 @@ struct store *store_new(const struct store_config *config, char *err, size_t err
     atomic_init(&store->item_max, config->item_max);
     atomic_init(&store->memory_max, config->memory_max);
     atomic_init(&store->next_cas, 1);
-    /* If the system limits how much the process may write, reserve only what maxmemory needs. Then maxmemory
-     * cannot be raised until the next start. */
-    if (!make_shards(store, config, UINT64_MAX) && !make_shards(store, config, config->memory_max)) {
+    /* If the addresses are short, reserve only what maxmemory needs. Then it cannot be raised until the next
+     * start. */
+    if (!make_shards(store, config, addressed) && !make_shards(store, config, config->memory_max)) {
         snprintf(err, err_len,
-                 "cannot reserve memory for %u shards (addresses of %u GiB, and maxmemory); raise the "
-                 "limits of the process (ulimit -v, ulimit -d, LimitDATA=) or lower maxmemory",
-                 shards, 16 * pools + 2 * shards);
+                 "cannot reserve addresses for maxmemory: allow the process four times as much (ulimit -v, "
+                 "ulimit -d, LimitAS=, LimitDATA=), or lower maxmemory");
         store_free(&store);
         return NULL;
     }

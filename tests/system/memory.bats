@@ -248,15 +248,12 @@ END
 # at the start.
 start_node_with_only()
 {
-    local more=$1 hard
+    local more=$1
 
     shift
+    needs prlimit
     start_node "$@"
-    hard=$(ulimit -H -v)
-    ulimit -S -v $(($(awk '/^VmSize:/ { print $2 }' "/proc/$PID/status") + more))
-    stop_node
-    start_node "$@"
-    ulimit -S -v "$hard"
+    prlimit --pid "$PID" --as=$((1024 * ($(awk '/^VmSize:/ { print $2 }' "/proc/$PID/status") + more))):
 }
 
 @test "if the system gives less memory than maxmemory, large values replace each other" {

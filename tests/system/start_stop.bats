@@ -159,10 +159,23 @@ memcache_version()
 
 refused_in_4_gb()
 {
-    run bash -c 'ulimit -v 4000000; exec timeout 10 "$0" --port 0' "$CORRAL_BIN/corrald" 3>&-
+    run bash -c 'ulimit -v 4000000; exec timeout 10 "$0" --port 0 --maxmemory 4gb' "$CORRAL_BIN/corrald" 3>&-
 }
 
-# LimitDATA= in a systemd unit has the same effect. Reserved addresses do not count, so this is enough.
+@test "with addresses for four times maxmemory, a node starts, and can raise maxmemory that far but no further" {
+    ! sanitized || skip "sanitizers need more address space than this test leaves"
+    INSIDE=(bash -c 'ulimit -v 2097152 && exec "$0" "$@"')
+    start_node --maxmemory 256mb --maxmemory-policy allkeys-lru --threads 4
+    is OK cli CONFIG SET maxmemory 512mb
+    [[ $(cli CONFIG SET maxmemory 600mb) == *"ulimit -v"* ]]
+    is $((512 << 20)) info maxmemory
+    is OK cli SET key value
+    is OK cli CONFIG SET maxmemory-policy allkeys-arc
+    is value cli GET key
+    not grep maxmemory_fitted "$LOG"
+}
+
+# LimitDATA= in a systemd unit has the same effect.
 # bats test_tags=extended
 @test "a node starts if the system limits the memory that a process may write" {
     ! sanitized || skip "sanitizers write more than this test allows"

@@ -19,18 +19,23 @@
 #include "server/push/tracking.h"
 #include "server/store/eviction/policy.h"
 
-/* Corral accepts any value, like redis. The shards use as much of it as they can. */
-static void apply_maxmemory(struct server *server)
+/* Corral accepts any value, like redis, and the shards use as much of it as they can. But if the operator has
+ * limited the addresses, a value that fits the machine could have no effect at all. */
+static const char *apply_maxmemory(struct server *server)
 {
     (void)server_look_at_memory();
     uint64_t limit = server_memory_limit(&server->options), used = store_set_memory_max(server->store, limit);
 
+    if (used < server->options.maxmemory && machine_limits_addresses())
+        return "the process has too few addresses for it: allow four times as much (ulimit -v, ulimit -d, "
+               "vm.overcommit_memory), and restart the node with this value";
     store_set_keep_max(server->store, option_share(server->options.keep_memory, limit));
     if (used < limit)
         log_event(LOG_LEVEL_NOTICE, "maxmemory_fitted",
                   "wanted=%llu used=%llu: the shards of this process cannot use more; after a restart, there "
                   "are more shards",
                   (unsigned long long)limit, (unsigned long long)used);
+    return NULL;
 }
 
 static const char *apply_policy(struct server *server)
@@ -79,7 +84,7 @@ const char *server_apply_option(struct server *server, const char *name)
     struct options *o = &server->options;
 
     if (strcmp(name, "maxmemory") == 0)
-        apply_maxmemory(server);
+        return apply_maxmemory(server);
     if (strcmp(name, "maxmemory-policy") == 0)
         return apply_policy(server);
     if (strcmp(name, "keep") == 0 && o->appendonly && options_against_appendonly(o) != NULL)

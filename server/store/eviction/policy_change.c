@@ -27,7 +27,6 @@
 #include "server/base/pages.h"
 
 enum { SLICE = 64 };
-#define HANDED_BYTES ((size_t)2 * INDEX_BUCKETS_MAX * BUCKET_SLOTS / 8 + 64)
 
 static void mark(struct shard *s, slot_id id)
 {
@@ -46,7 +45,8 @@ bool policy_change_prepare(struct shard *s, struct policy_change *change, bool l
         return true;
     if (log_order && (change->places = malloc(s->log.in_use * sizeof(change->places[0]))) == NULL)
         return false;
-    change->handed = pages_reserve(HANDED_BYTES);
+    change->handed_bytes = index_bitmap_bytes(&s->index);
+    change->handed = pages_reserve(change->handed_bytes);
     if (change->handed == NULL)
         policy_change_abandon(change);
     return change->handed != NULL;
@@ -56,7 +56,7 @@ void policy_change_abandon(struct policy_change *change)
 {
     if (change->from != NULL)
         evict_free(change->from_type, &change->from);
-    pages_release(change->handed, HANDED_BYTES);
+    pages_release(change->handed, change->handed_bytes);
     free(change->places);
     *change = (struct policy_change){0};
 }

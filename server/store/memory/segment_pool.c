@@ -10,9 +10,15 @@ static const uint64_t ARENA_BYTES = UINT64_C(1) << 34;
 /* A reader that has an outdated ref may read this far beyond the last item. */
 static const size_t ARENA_SLACK = 1 << 20;
 
-static size_t reserved_bytes(void)
+static uint64_t arena_bytes(const struct segment_pool *pool)
 {
-    return ARENA_BYTES + ARENA_SLACK + PAGE_HUGE;
+    return ((uint64_t)pool->segments_max + 1) * pool->segment_bytes;
+}
+
+/* The last zone may end behind the arena. */
+static size_t reserved_bytes(const struct segment_pool *pool)
+{
+    return PAGE_HUGE + arena_bytes(pool) + ARENA_SLACK + pool->zone_bytes;
 }
 
 static size_t list_bytes(const struct segment_pool *pool)
@@ -46,21 +52,21 @@ bool segment_pool_init(struct segment_pool *pool, uint32_t segment_bytes, uint64
                                   .shards = shards,
                                   .fresh = 1};
     pthread_mutex_init(&pool->lock, NULL);
-    pool->reserved = pages_reserve_part(reserved_bytes(), arena + ARENA_SLACK + PAGE_HUGE);
+    pool->reserved = pages_reserve(reserved_bytes(pool));
     pool->next = pages_reserve(list_bytes(pool));
     pool->cold_in = pages_reserve(zone_list_bytes(pool));
     if (pool->reserved == NULL || pool->next == NULL || pool->cold_in == NULL)
         return false;
     /* Segment 1 starts at the beginning of a huge page. */
     pool->arena = (uint8_t *)pool->reserved + PAGE_HUGE - segment_bytes;
-    madvise(pool->arena + segment_bytes, ARENA_BYTES - segment_bytes, MADV_HUGEPAGE);
-    madvise(pool->arena, ARENA_BYTES + ARENA_SLACK, MADV_DONTDUMP);
+    madvise(pool->arena + segment_bytes, arena_bytes(pool) - segment_bytes, MADV_HUGEPAGE);
+    madvise(pool->arena, arena_bytes(pool) + ARENA_SLACK, MADV_DONTDUMP);
     return true;
 }
 
 void segment_pool_destroy(struct segment_pool *pool)
 {
-    pages_release(pool->reserved, reserved_bytes());
+    pages_release(pool->reserved, reserved_bytes(pool));
     pages_release(pool->next, list_bytes(pool));
     pages_release(pool->cold_in, zone_list_bytes(pool));
     pthread_mutex_destroy(&pool->lock);

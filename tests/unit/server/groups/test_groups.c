@@ -19,7 +19,7 @@ static struct groups *groups;
 static int begin(void **state)
 {
     (void)state;
-    groups = groups_new(5);
+    groups = groups_new(5, 128 << 20);
     return groups == NULL;
 }
 

@@ -2,6 +2,7 @@
  * sizes of the values, and stays within its limit. */
 #include <stdio.h>
 
+#include "server/base/machine.h"
 #include "server/collection/collection.h"
 #include "server/store/eviction/overdraft.h"
 #include "server/store/store_inside.h"
@@ -162,9 +163,11 @@ static void workers_and_memory_choose_the_shards(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         struct rig r = rig_with(rows[i].mb * MIB, rows[i].workers, EVICT_ALLKEYS);
+        uint64_t addressed = machine_memory_to_address(rows[i].mb * MIB),
+                 most = (uint64_t)rows[i].max_gb << 30;
 
         assert_int_equal(stats_of(&r).shards, rows[i].shards);
-        assert_int_equal(store_set_memory_max(r.store, UINT64_MAX) >> 30, rows[i].max_gb);
+        assert_int_equal(store_set_memory_max(r.store, UINT64_MAX), addressed < most ? addressed : most);
         rig_free(&r);
     }
 }
