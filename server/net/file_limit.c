@@ -149,7 +149,7 @@ uint32_t file_limit_strangers(const struct worker *w)
     return (uint32_t)larger(unused / server->workers_len, STRANGERS_MIN);
 }
 
-/* Subscribers and clients whose request waits are idle on purpose, so they are the last choice. */
+/* Subscribers and blocked clients are idle on purpose, so they are the last choice. */
 static struct conn *longest_idle(const struct worker *w)
 {
     struct conn *found = NULL;

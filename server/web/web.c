@@ -24,7 +24,7 @@
 enum {
     CONNECTIONS_MAX = 128, /* for each address of the node, unless the limit of open files is low */
     CONNECTIONS_MIN = 8,
-    /* One client gets only this part of them, so that it cannot use up the connections for health checks. */
+    /* A single client address gets only this part of the connections, so that health checks still get one. */
     ADDRESS_PART = 4,
     FILES_OF_DAEMON = 5, /* its socket, epoll and eventfd, and the two ends of own_client() */
     CONNECTION_SECONDS = 10,
