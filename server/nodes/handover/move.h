@@ -13,8 +13,9 @@
  * 3. The donor keeps its answer until the recipient has confirmed it (reply_cache.h). If a link breaks, the
  *    recipient repeats the question and gets the same answer. For the callers, that is only an answer that
  *    comes late. The one exception is in hosting_may_repeat().
- * 4. A move ends without its items only if one of the nodes fails, or if they cannot talk for a minute. The
- *    recipient then tells the donor before it confirms later answers, so that a drain can report the loss.
+ * 4. A move ends without its items only if one of the nodes fails. In a plain cache, or with a donor of
+ *    0.4.0, it also ends if they cannot talk for a minute. The recipient then tells the donor before it
+ *    confirms later answers, so that a drain can report the loss.
  * 5. An item keeps its rank.
  *
  * 6. If both nodes have the option standby, the donor also *retains* kept items until the recipient's standby

@@ -239,6 +239,7 @@ void move_give_tick(struct worker *w)
 
     routes_enter(w->server, &w->routes);
     note_undelivered(w->server, reply_cache_write_off_ended(reply_cache, has_ended, w));
+    reply_cache_hold(reply_cache, has_ended, w, w->steady);
     routes_leave(&w->routes);
     note_undelivered(w->server, reply_cache_expire(reply_cache, w->steady));
 }

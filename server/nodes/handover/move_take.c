@@ -28,6 +28,7 @@ enum {
     /* Once the donor has put items into an answer, it no longer serves them. So a move keeps trying much
      * longer than any client waits. */
     MAX_WAIT_MS = 60 * 1000,
+    LASTING_WAIT_MAX_MS = 3600 * 1000, /* for one answer of a move that has taken longer */
     RECEIPT_MAX_WAIT_MS = 2000,
     SLOW_MS = 1000,
     KEEP_DROPS_MS = 5000,   /* how long the store remembers drops of groups after an answer was last missed */
@@ -66,6 +67,7 @@ struct move {
     instant until;
     struct call *call; /* the question, or the wait for the link; NULL: move_tick() has to go on */
     bool is_wrapped;   /* the last question was a MOVE */
+    bool is_lasting;   /* it may bring unevictable items, and goes on after `until` */
     /* With the option standby, a finished move stays in the list until its items are committed. */
     bool is_finished;
     /* The answer was lost. The move holds back the floor until the donor knows this, or has forgotten it. */
@@ -433,6 +435,14 @@ static uint8_t *put_receipt(struct server *server, struct donor *d, uint8_t *to,
     return number_put(number_put(to, joint_keys_process(server->joint_keys), 8), *floor, 8);
 }
 
+/* Each repeated answer queues up behind the earlier ones. So over a slow link, the waits have to grow. */
+static uint32_t lasting_wait_ms(const struct worker *w, const struct move *m)
+{
+    int64_t ms = 2 * (since(w->steady, m->until).ms + MAX_WAIT_MS);
+
+    return (uint32_t)(ms < MAX_WAIT_MS ? MAX_WAIT_MS : ms < LASTING_WAIT_MAX_MS ? ms : LASTING_WAIT_MAX_MS);
+}
+
 static struct call *send_wrapped(struct worker *w, uint16_t member, struct move *m,
                                  enum move_priority priority, struct call_options *o)
 {
@@ -445,6 +455,7 @@ static struct call *send_wrapped(struct worker *w, uint16_t member, struct move 
 
     o->kind = PEER_MOVE;
     o->flags = m->options.is_awaited ? PEER_AWAITED : 0;
+    o->silence_timeout_ms = MAX_WAIT_MS;
     if (m->options.host != 0) /* later, this node may have lost the host's granule, and have it again */
         o->silence_timeout_ms = (uint32_t)w->exec.options->cluster_lease_ms;
     call = call_room(w, member, MOVE_HEAD + (retains ? MOVE_UNCERTAIN + MOVE_HOST : 0U) + m->len, o, &to);
@@ -480,6 +491,9 @@ static void ask(struct move *m, uint16_t member)
 
     m->is_wrapped = !m->options.bare && link_is_up(l);
     if (m->is_wrapped) {
+        m->is_lasting = link_knows(l, PEER_KNOWS_LASTING_MOVES) && store_spares_keys(w->server->store);
+        if (m->is_lasting)
+            o.max_wait_ms = lasting_wait_ms(w, m);
         m->call = send_wrapped(w, member, m, m->options.priority, &o);
     } else if (m->options.bare) {
         m->call = call_message(w, member, (struct slice){m->body, m->len}, &o);
@@ -693,7 +707,7 @@ static void repeat(struct move *m)
         return;
     }
     member = member_of(w, m->donor);
-    if (is_before(w->steady, m->until)) {
+    if (m->is_lasting || is_before(w->steady, m->until)) {
         ask(m, member);
         leave(w);
         return;

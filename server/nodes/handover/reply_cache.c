@@ -235,6 +235,22 @@ uint64_t reply_cache_last_copies(struct reply_cache *all)
     return count;
 }
 
+void reply_cache_hold(struct reply_cache *all,
+                      bool (*has_ended)(void *arg, const struct node_process *recipient), void *arg,
+                      instant now)
+{
+    LOCKED(&all->lock);
+
+    for (struct asker *a = all->askers; a != NULL; a = a->next) {
+        const struct cached_reply *reply = a->reply_cache;
+
+        while (reply != NULL && reply->load.unevictable == 0)
+            reply = reply->next;
+        if (reply != NULL && !has_ended(arg, &reply->load.recipient))
+            a->heard = now;
+    }
+}
+
 uint64_t reply_cache_expire(struct reply_cache *all, instant now)
 {
     uint64_t lost = 0;

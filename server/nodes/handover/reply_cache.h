@@ -74,6 +74,10 @@ uint64_t reply_cache_write_off_ended(struct reply_cache *reply_cache,
 bool reply_cache_is_open(struct reply_cache *reply_cache, instant since);
 /* Returns the number of last copies in all unconfirmed answers. */
 uint64_t reply_cache_last_copies(struct reply_cache *reply_cache);
+/* Counts each living process as heard now if it has not confirmed some unevictable items. */
+void reply_cache_hold(struct reply_cache *reply_cache,
+                      bool (*has_ended)(void *arg, const struct node_process *recipient), void *arg,
+                      instant now);
 /* Forgets the processes that have been silent for REPLY_CACHE_KEPT_MS. Returns the number of last copies that
  * they have not confirmed. */
 uint64_t reply_cache_expire(struct reply_cache *reply_cache, instant now);

@@ -191,11 +191,12 @@ bool joint_keys_are_stuck(const struct joint_keys *joint_keys, instant now);
 /* The joint node has answered a question for keys. */
 void joint_keys_on_heard(struct joint_keys *joint_keys, const struct node_id *recipient, instant now);
 /* Gives up all keys that are at nodes that have gone, if their grants are over. Also those at a node that has
- * not answered for the time `silence` although keys should come back. Returns their number. Call it
- * regularly. */
+ * not answered for the time `silence` although keys should come back, unless this would lose one that
+ * `is_spared` selects. That may be NULL. Returns their number. Call it regularly. */
 size_t joint_keys_give_up(struct joint_keys *joint_keys,
-                          bool (*has_gone)(void *arg, const struct node_id *recipient), void *arg,
-                          instant now, span silence);
+                          bool (*has_gone)(void *arg, const struct node_id *recipient),
+                          bool (*is_spared)(void *arg, uint8_t db, struct slice name), void *arg, instant now,
+                          span silence);
 /* This node has lost some slots. If `lost` returns true for a key that is away, this node could not take it
  * back, and another node may have served it. Then all keys are given up when their grants are over. */
 void joint_keys_lose_all(struct joint_keys *joint_keys, bool (*lost)(void *arg, struct slice name),

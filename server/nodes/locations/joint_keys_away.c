@@ -381,8 +381,19 @@ void joint_keys_on_heard(struct joint_keys *j, const struct node_id *recipient, 
     }
 }
 
+static bool would_lose(const struct joint_keys *j, const struct recipient *r,
+                       bool (*is_spared)(void *arg, uint8_t db, struct slice name), void *arg)
+{
+    for (const struct away *a = j->away; is_spared != NULL && a != NULL; a = a->hh.next) {
+        if (a->recipient == r && a->host == 0 && is_spared(arg, a->id[0], joint_keys_name_in(a->id, a->len)))
+            return true;
+    }
+    return false;
+}
+
 size_t joint_keys_give_up(struct joint_keys *j, bool (*has_gone)(void *arg, const struct node_id *recipient),
-                          void *arg, instant now, span silence)
+                          bool (*is_spared)(void *arg, uint8_t db, struct slice name), void *arg, instant now,
+                          span silence)
 {
     size_t n = 0;
     LOCKED(&j->lock);
@@ -392,7 +403,8 @@ size_t joint_keys_give_up(struct joint_keys *j, bool (*has_gone)(void *arg, cons
 
         if (r->wanted == 0)
             r->heard = now;
-        if (r->keys > 0 && !is_before(now, r->until) && (r->lost || silent || has_gone(arg, &r->id)))
+        if (r->keys > 0 && !is_before(now, r->until) &&
+            (r->lost || has_gone(arg, &r->id) || (silent && !would_lose(j, r, is_spared, arg))))
             n += give_up(j, r);
     }
     return n;

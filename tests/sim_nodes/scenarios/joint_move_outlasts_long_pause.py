@@ -21,4 +21,4 @@ def play(s):
     sleep(10)
     s.until_agreed()
     assert s.read(home, [key]) == ["v"]
-    assert s.logged("event=move_failed") and not s.logged("event=kept_keys_lost")
+    assert not s.logged("event=move_failed") and not s.logged("event=kept_keys_lost")

@@ -39,10 +39,19 @@ enum {
 
 static bool has_gone(void *arg, const struct node_id *recipient)
 {
-    const struct view *view = arg;
+    const struct worker *w = arg;
+    const struct view *view = w->routes.routes->view;
     uint16_t member = view_find(view, recipient);
 
     return member == NOBODY || view->members[member].state == VIEW_FAILED;
+}
+
+/* A node that stops cannot wait for such a key, or it would lose the rest of its granule, too. */
+static bool is_worth_waiting(void *arg, uint8_t db, struct slice name)
+{
+    const struct worker *w = arg;
+
+    return !control_drains(w->server->control) && store_may_be_unevictable(w->server->store, db, name);
 }
 
 /* The guests of one turn that are not needed any more. */
@@ -202,7 +211,6 @@ void joint_tick(struct worker *w)
 {
     struct joint_keys *j = w->server->joint_keys;
     struct joint_keys_sizes sizes;
-    const struct routes *r;
 
     if (w->index != 0 || w->links == NULL)
         return;
@@ -213,8 +221,8 @@ void joint_tick(struct worker *w)
         return;
     gate_enter(w->server->gate, w->index);
     routes_enter(w->server, &w->routes);
-    if ((r = w->routes.routes) != NULL) {
-        (void)joint_keys_give_up(j, has_gone, (void *)(uintptr_t)r->view, w->steady,
+    if (w->routes.routes != NULL) {
+        (void)joint_keys_give_up(j, has_gone, is_worth_waiting, w, w->steady,
                                  (span){SILENCES * option_live(w->exec.options, cluster_lease_ms)});
         joint_report_lost(w);
         if (control_drains(w->server->control))

@@ -209,7 +209,9 @@ static void one_node_serves_each_key(void **state)
         case 1: g.ms += roll(&g, 20) == 0 ? roll(&g, 2 * GRANT_MS) : 0; break;
         case 2: lose(&g, &g.messages[roll(&g, MESSAGES)]); break;
         case 3: call_back(&g); break;
-        case 4: g.given_up += joint_keys_give_up(g.home, perhaps, &g, steady(&g), (span){SILENCE_MS}); break;
+        case 4:
+            g.given_up += joint_keys_give_up(g.home, perhaps, NULL, &g, steady(&g), (span){SILENCE_MS});
+            break;
         case 5:
         case 6: ask(&g); break;
         default: deliver(&g);

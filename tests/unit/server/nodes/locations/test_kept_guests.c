@@ -110,7 +110,7 @@ static void a_noted_key_is_asked_back_when_the_joint_node_has_gone(void **state)
 {
     (void)state;
     assert_true(leaves("n", HOST) && leaves("p", 0));
-    joint_keys_give_up(home, has_gone, NULL, later, (span){GRANT_MS});
+    joint_keys_give_up(home, has_gone, NULL, NULL, later, (span){GRANT_MS});
     assert_string_equal(lost(), "p");
     assert_int_equal(place_of("n"), JOINT_KEYS_COMES_BACK);
     assert_string_equal(asked_back(0), "");
