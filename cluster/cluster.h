@@ -70,6 +70,7 @@ const char *cluster_cause_name(enum cluster_cause);
     X(takeovers, "granules taken because their holder was dead, or because they had none")                   \
     X(lost, "granules lost because another node had a newer entry")                                          \
     X(gifts_lost, "granules taken without their items, because too few voters confirmed them")               \
+    X(pulls_given_up, "granules whose previous holder went away before all their items had arrived")         \
     X(leases_begun, "how often a majority of the voters allowed this node to serve a granule")               \
     X(leases_ended, "how often such a lease expired")                                                        \
     X(vote_syncs, "how often the vote file was written or removed")                                          \

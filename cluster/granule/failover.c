@@ -314,6 +314,7 @@ static void follow_source(struct cluster *c, unsigned g)
         granule->donor_died_us = cluster_now(c);
     }
     if (!may_wait || cluster_now(c) >= offer_deadline_us(c, granule)) {
+        c->counters.pulls_given_up++;
         loss_give_up_on(c, g, &granule->source);
         pull_end(granule);
     }

@@ -12,7 +12,7 @@
 # database 0, including kept ones.
 #
 #   docker compose down                 # keeps the keys for the next `up`; with --volumes, it deletes them
-#   podman-compose down -t 150          # without -t, podman-compose 1.0 kills each node after a second
+#   podman-compose down -t 3600         # without -t, podman-compose 1.0 kills each node after a second
 x-node: &node
   image: corral
   command: >-
@@ -27,7 +27,7 @@ x-node: &node
     --save-file /var/lib/corral/items
   secrets: [cluster.key]
   mem_limit: 1g
-  stop_grace_period: 150s
+  stop_grace_period: 3600s
   restart: unless-stopped
   networks:
     default:

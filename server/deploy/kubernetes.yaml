@@ -108,7 +108,7 @@ spec:
         prometheus.io/port: "8080"
     spec:
       # A node hands its keys to the others before it stops (cluster-drain-timeout, shutdown-timeout).
-      terminationGracePeriodSeconds: 150
+      terminationGracePeriodSeconds: 3600
       automountServiceAccountToken: false
       # Kubernetes would set variables such as CORRAL_PORT.
       enableServiceLinks: false

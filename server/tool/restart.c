@@ -429,6 +429,7 @@ enum outcome { RESTARTED, LOST_KEYS, FAILED };
 static enum outcome restart(const struct listed_members *members, const struct listed_member *m,
                             const char *password, const struct plan *plan, unsigned *gaps_said)
 {
+    struct plan patient = *plan;
     struct holdings held, back = {0};
     const struct holding *own;
     double began = seconds(), asked;
@@ -446,10 +447,11 @@ static enum outcome restart(const struct listed_members *members, const struct l
     /* With cluster-drain-timeout 0, the operator has chosen that a node of a cluster leaves without its keys.
      */
     before.must_save = own->saves && !plan->force && (members->len == 1 || own->drain_timeout_s > 0);
+    patient.timeout_s += (long)share_extra_seconds(&held, m);
     asked = seconds();
     if (share_foresee(&held, m, false, stderr) >= COST_TIME && !plan->force) {
         complain(m, "is not restarted. To accept this loss, add --force");
-    } else if (stop_and_start(m, password, plan, &before)) {
+    } else if (stop_and_start(m, password, &patient, &before)) {
         bool has_share = before.granules > 0 && !only_votes(m, password);
 
         printf(" %s: %.1f s\n", has_share ? "has its share again" : "is back", seconds() - began);

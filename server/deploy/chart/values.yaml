@@ -139,8 +139,8 @@ networkPolicy:
   monitors:
     - namespaceSelector: {}
 
-# Enough for cluster-drain-timeout and shutdown-timeout. Raise it if you raise these.
-terminationGracePeriodSeconds: 150
+# A node exits as soon as its keys have moved, or when none has moved for two minutes. An hour is enough for 200 GB.
+terminationGracePeriodSeconds: 3600
 # These satisfy the Pod Security level `restricted`. If your platform assigns ids, set the three ids to null.
 podSecurityContext:
   runAsNonRoot: true

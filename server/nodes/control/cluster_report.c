@@ -6,7 +6,7 @@
 #include "server/base/check.h"
 #include "server/core/hooks.h"
 #include "server/nodes/control/consistency.h"
-#include "server/nodes/control/control.h"
+#include "server/nodes/control/control_inside.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/control/unserved.h"
 #include "server/nodes/locations/joint_keys.h"
@@ -131,6 +131,7 @@ size_t cluster_stats(struct server *server, const struct counters *counters,
     control_status(server->control, &status);
     put_view(&sheet, routes);
     put(&sheet, "down", is_down(routes, &status.voters));
+    put(&sheet, "drain_extends", drain_extends(server));
     put(&sheet, "hints_waiting", atomic_load(&server->hints));
     put(&sheet, "joined_away", joint_keys_sizes(server->joint_keys).away);
     put(&sheet, "joined_guests", joint_keys_sizes(server->joint_keys).guests);

@@ -228,6 +228,7 @@ static void say_goodbye(struct control *c)
     drain_leave(c);
     while (!cluster_gone(c->cluster) && clock_ticks_ms() < until)
         turn(c, STATUS_MS);
+    drain_end(c);
 }
 
 /* Drops some items that remain although their granule has moved. Returns true if there are more. */

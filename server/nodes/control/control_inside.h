@@ -94,6 +94,8 @@ struct control {
     unsigned voters;        /* number of seeds, from the first one on, that are voters */
     bool voters_unclear;    /* this was already logged */
     int64_t drain_until_ms; /* 0: the node does not drain */
+    int64_t drain_began_ms, drain_looked_ms;
+    uint64_t drain_moved; /* how many items this node had given and taken at the last look */
     int64_t
         joint_keys_until_ms; /* until then, a draining node waits for joined keys (locations/joint_keys.h) */
     /* The last node that has joined with weight 0, and until when a draining node waits for its weight. */
@@ -101,6 +103,7 @@ struct control {
     _Atomic int64_t newcomer_until_ms; /* control_drain() reads it, too */
     bool told_no_room;                 /* it has logged that the other nodes have no room */
     bool waited;                       /* the drain is over, and no operator has ended it early */
+    bool is_accounted_for;             /* its kept keys are at other nodes, or were set aside */
     bool told_delay;                   /* the log has said why the stop takes so long */
     bool awaits_holder;                /* the log has said so */
     bool is_fencing;                   /* waits until a quorum has the new data epochs; standby/standby.h */
@@ -167,10 +170,14 @@ struct cluster_hooks events_hooks(struct control *control);
 void drain_begin(struct control *control);
 void drain_follow(struct control *control, int64_t now);
 void drain_note_member(struct control *control, enum member_event event, const struct record *record);
+/* Call it when the node has left, and its workers have ended. */
+void drain_end(struct control *control);
 /* Leaves the cluster at once. */
 void drain_leave(struct control *control);
 bool drain_may_leave(void *owner);
 bool drain_saves(void *owner);
+/* Returns true if cluster-drain-timeout begins again whenever items move. Any thread may call it. */
+bool drain_extends(struct server *server);
 
 /* mailbox.c */
 bool mailbox_open(struct control *control);

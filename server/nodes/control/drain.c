@@ -2,9 +2,12 @@
 #include <time.h>
 
 #include "server/base/escape.h"
+#include "server/base/lock.h"
 #include "server/base/process/start_again.h"
 #include "server/base/process/supervisor.h"
 #include "server/core/hooks.h"
+#include "server/core/protection.h"
+#include "server/core/stats/statistics.h"
 #include "server/nodes/control/control_inside.h"
 #include "server/nodes/locations/joint_keys.h"
 #include "server/nodes/near/borrowed.h"
@@ -13,6 +16,8 @@
 enum {
     JOINED_MS = 5000,   /* time for keys of other nodes to go home */
     NEWCOMER_MS = 3000, /* time for a node that has joined to announce its weight */
+    PROGRESS_MS = 1000, /* time between two looks at the progress of a drain */
+    DRAIN_MAX_MS = 24 * 3600 * 1000,
 };
 
 /* A node that joins has weight 0 at first, like one that stops. But it will take keys in a moment. */
@@ -51,10 +56,19 @@ static void wait_for_loans(struct control *c)
         nanosleep(&pause, NULL);
 }
 
+static bool standby_takes_over(struct control *c)
+{
+    struct protection p;
+
+    hooks.protection(c->server, &p);
+    return p.gap == GAP_NONE && control_sees_others(c, 1);
+}
+
 void drain_leave(struct control *c)
 {
     if (c->left)
         return;
+    c->is_accounted_for |= standby_takes_over(c);
     c->state_due_ms = 0; /* like in drain_begin(), which a node skips if it has only just started */
     identity_keep(c, clock_ticks_ms());
     c->left = true;
@@ -63,13 +77,44 @@ void drain_leave(struct control *c)
     cluster_leave(c->cluster);
 }
 
+bool drain_extends(struct server *server)
+{
+    LOCKED(&server->options_lock);
+
+    return options_given(&server->options, "cluster-drain-timeout") == OPTION_DEFAULT;
+}
+
+static uint64_t items_moved(struct server *server)
+{
+    struct counters all;
+
+    statistics_sum(server, &all);
+    return all.handover_given + all.handover_taken;
+}
+
+/* No fixed time suits nodes of all sizes. A node must also take its own share before it can pass that on. */
+static void extend_while_items_move(struct control *c, int64_t now)
+{
+    uint64_t moved;
+
+    if (now - c->drain_looked_ms < PROGRESS_MS)
+        return;
+    c->drain_looked_ms = now;
+    moved = items_moved(c->server);
+    if (moved != c->drain_moved && cluster_is_moving(c->cluster) && now - c->drain_began_ms < DRAIN_MAX_MS &&
+        drain_extends(c->server))
+        c->drain_until_ms = now + (int64_t)option_live(&c->server->options, cluster_drain_timeout) * 1000;
+    c->drain_moved = moved;
+}
+
 void drain_begin(struct control *c)
 {
     int seconds = option_live(&c->server->options, cluster_drain_timeout);
 
     if (c->drain_until_ms != 0 || c->left)
         return;
-    c->drain_until_ms = clock_ticks_ms() + (int64_t)seconds * 1000;
+    c->drain_began_ms = clock_ticks_ms();
+    c->drain_until_ms = c->drain_began_ms + (int64_t)seconds * 1000;
     c->state_due_ms = 0; /* the last chance to remember the members that this node has just met */
     log_event(LOG_LEVEL_NOTICE, "cluster_draining", "limit_s=%d", seconds);
     cluster_drain(c->cluster);
@@ -133,13 +178,14 @@ static bool may_have_failed_over(struct control *c)
     return c->server->standby != NULL && !(control_sees_others(c, 1) && cluster_pulled_from(c->cluster) > 0);
 }
 
-/* If the whole cluster stops, the option save-file decides whether its keys are written to the disk. */
+/* If the whole cluster stops, drain_end() decides about the keys instead. */
 static void set_aside_at_stop(struct control *c)
 {
     if (cluster_will_save(c->cluster) ||
         !(control_sees_others(c, 1) || (!drain_saves(c) && somebody_may_return(c))))
         return;
     c->has_lost_in_drain = c->waited;
+    c->is_accounted_for = true;
     if (!atomic_load(&c->server->saves_not))
         hooks.set_all_aside(c->server, may_have_failed_over(c));
 }
@@ -155,6 +201,7 @@ void drain_follow(struct control *c, int64_t now)
 
     if (c->drain_until_ms == 0)
         return;
+    extend_while_items_move(c, now);
     /* If a whole cluster is stopped, all nodes want to give their granules away, and none accepts any. But
      * some may still be on their way. */
     if (!gone && now < c->drain_until_ms &&
@@ -175,9 +222,19 @@ void drain_follow(struct control *c, int64_t now)
         c->left = true;
     else if (!alone) /* otherwise, this node answers its last requests first, and then saves its items */
         drain_leave(c);
+    c->is_accounted_for |= lost == 0 && !alone;
     if (lost > 0)
         set_aside_at_stop(c);
     server_stop(c->server, false);
+}
+
+/* The node may have stopped without a drain, or together with all others and without a save-file. */
+void drain_end(struct control *c)
+{
+    if (c->is_accounted_for || cluster_will_save(c->cluster) || control_is_lone(c) ||
+        atomic_load(&c->server->saves_not) || hooks.count_lost(c->server, false, true) == 0)
+        return;
+    hooks.set_all_aside(c->server, c->server->standby != NULL && control_sees_others(c, 1));
 }
 
 bool control_has_lost_in_drain(const struct server *server)

@@ -23,7 +23,7 @@ enum {
     URGENT_MS = 10 * 1000,
     MAX_WAIT_MS = 60 * 1000,
     LOOK_MS = 200, /* a longer time between two looks means that the whole process was frozen */
-    /* The exit also waits for the sync, which shows no progress. */
+    /* The exit waits while the file grows, and also for the sync, which shows no progress. */
     EXIT_STALLED_MS = 20 * 1000,
     EXIT_LOOK_US = 5000,
 };
@@ -309,7 +309,7 @@ static bool is_worth_waiting(struct losses *l)
     bool is_worth = false;
 
     for (struct aside_job *job = l->jobs; job < l->jobs + ASIDE_JOBS_MAX; job++)
-        is_worth |= job->is_running && !has_timed_out(job, MAX_WAIT_MS, EXIT_STALLED_MS);
+        is_worth |= job->is_running && !has_timed_out(job, INT64_MAX, EXIT_STALLED_MS);
     return is_worth;
 }
 

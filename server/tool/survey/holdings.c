@@ -72,11 +72,14 @@ static struct holding holding_read(const struct listed_member *member, const red
                         .asks_for_room = has_field(info, "cluster_handover_no_room"),
                         .lost = figure(info, "cluster_handover_lost") + figure(info, "cluster_joined_lost"),
                         .emptied = figure(info, "cluster_takeovers") + figure(info, "cluster_gifts_lost"),
+                        .drain_extends = figure(info, "cluster_drain_extends") == 1,
                         .expired = figure(info, "expired_keys")};
     char run_id[VALUE_MAX];
 
     field(info, "run_id", run_id);
     snprintf(h.run_id, sizeof h.run_id, "%.*s", ID_LEN, run_id);
+    h.pulls_given_up =
+        has_field(info, "cluster_pulls_given_up") ? figure(info, "cluster_pulls_given_up") : -1;
     h.unpacked = h.live > 0 ? 1 + figure(info, "packed_saved_bytes") / h.live : 1;
     h.has_options = options != NULL && options->type == REDIS_REPLY_ARRAY;
     read_unevictable(&h, info, h.has_options ? option(options, "keep") : "");

@@ -21,6 +21,8 @@ struct holding {
     bool asks_for_room;                   /* false: an older node, which drops what keep-memory refuses */
     bool has_options;                     /* the next three fields are known */
     double handover_rate, drain_timeout_s;
+    bool drain_extends;            /* the timeout begins again whenever keys move */
+    double pulls_given_up;         /* counter: granules whose donor went too early. -1: it is not reported */
     bool appends;                  /* appendonly has all its unevictable keys */
     bool saves;                    /* it has a save-file, and writes it if no node takes its keys */
     double lost, emptied, expired; /* counters: keys lost on their way, granules taken without keys */

@@ -56,7 +56,7 @@ static enum stop_cost cost_of_time(const struct stop *s)
     bool kept_first = true;
     char size[VALUE_MAX];
 
-    if (rate < 1 || (needed = ceil(bytes / rate)) <= own->drain_timeout_s)
+    if (own->drain_extends || rate < 1 || (needed = ceil(bytes / rate)) <= own->drain_timeout_s)
         return COST_NOTHING;
     human(bytes, size);
     name(own, s->to);
@@ -135,6 +135,18 @@ static enum stop_cost cost_of_room(const struct stop *s)
     return COST_EVICTIONS;
 }
 
+double share_extra_seconds(const struct holdings *nodes, const struct listed_member *stopping)
+{
+    struct stop s = {.own = holding_of(nodes, stopping)};
+    double rate = 0, needed;
+
+    for (const struct holding *h = nodes->all; h < nodes->all + nodes->len; h++)
+        rate += takes(&s, h) ? s.own->handover_rate : 0;
+    needed = s.own->drain_extends && rate >= 1 ? ceil(s.own->live * s.own->unpacked / rate) : 0;
+    /* The keys return at the rate of a single node. */
+    return needed > s.own->drain_timeout_s ? needed * (double)(nodes->len - 1) : 0;
+}
+
 enum stop_cost share_foresee(const struct holdings *nodes, const struct listed_member *stopping,
                              bool for_good, FILE *to)
 {
@@ -157,7 +169,8 @@ enum stop_cost share_foresee(const struct holdings *nodes, const struct listed_m
 
 struct change {
     double kept_before, kept_after, lost, emptied, expired;
-    bool is_countable; /* all nodes have answered, and none has second copies, which come and go */
+    bool may_be_cut_short; /* some node may not have got all keys of its new slots */
+    bool is_countable;     /* all nodes have answered, and none has second copies, which come and go */
 };
 
 /* The counters of a node that has started again begin at 0. */
@@ -171,6 +184,7 @@ static void add_change(struct change *c, const struct holding *before, const str
     c->is_countable &= !before->has_copies && !before->misses_members;
     if (!before->known || !after->known)
         return;
+    c->may_be_cut_short |= after->pulls_given_up < 0 || after->pulls_given_up > base->pulls_given_up;
     c->lost += after->lost - base->lost;
     c->emptied += after->emptied - base->emptied;
     c->expired += after->expired - base->expired;
@@ -216,7 +230,8 @@ bool share_was_lost(const struct holdings *before, const struct holdings *after,
         why = "it has not saved them";
     else if (!has_recipients && missing <= 0)
         return false;
-    else if (own->in_cluster && own->has_options && stop_s >= own->drain_timeout_s)
+    else if (own->in_cluster && own->has_options && stop_s >= own->drain_timeout_s &&
+             (!own->drain_extends || c.may_be_cut_short))
         why = "its stop has reached cluster-drain-timeout";
     else if (before->len > 1 && c.emptied > 0)
         why = "it has not handed over all its slots";

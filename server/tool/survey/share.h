@@ -19,6 +19,10 @@ enum stop_cost {
 enum stop_cost share_foresee(const struct holdings *nodes, const struct listed_member *stopping,
                              bool for_good, FILE *to);
 
+/* Returns how long a restart may need to move the keys, if the node is so large that its drain is extended.
+ * Otherwise, returns 0. */
+double share_extra_seconds(const struct holdings *nodes, const struct listed_member *stopping);
+
 /* Compares the nodes before and after a stop that took `stop_s`, and prints what was lost. Returns true if
  * kept keys were lost, or may have been. */
 bool share_was_lost(const struct holdings *before, const struct holdings *after,

@@ -112,6 +112,22 @@ static void kept_keys_need_time_and_a_recipient(void **state)
     assert_int_equal(foresee(NODES, false), COST_KEPT);
 }
 
+static void a_drain_that_extends_has_time(void **state)
+{
+    (void)state;
+    have(50, 10, true);
+    before[0].drain_extends = true;
+    assert_true(share_extra_seconds(&(struct holdings){before, NODES}, &members[0]) == 0);
+    before[0].handover_rate = MIB / 16;
+    assert_int_equal(foresee(NODES, true), COST_NOTHING);
+    assert_true(share_extra_seconds(&(struct holdings){before, NODES}, &members[0]) == 800);
+    assert_false(was_lost(NODES, 400));
+    after[1].pulls_given_up = 170;
+    assert_true(was_lost(NODES, 400));
+    after[1].pulls_given_up = -1; /* an older node */
+    assert_true(was_lost(NODES, 400));
+}
+
 static void a_loss_is_never_silent(void **state)
 {
     (void)state;
@@ -219,6 +235,7 @@ int main(void)
         cmocka_unit_test(full_nodes_evict_a_third),
         cmocka_unit_test(kept_keys_need_room),
         cmocka_unit_test(kept_keys_need_time_and_a_recipient),
+        cmocka_unit_test(a_drain_that_extends_has_time),
         cmocka_unit_test(a_loss_is_never_silent),
         cmocka_unit_test(keys_may_have_moved_to_a_node_that_was_not_asked),
         cmocka_unit_test(new_keys_do_not_hide_a_loss),
