@@ -17,6 +17,8 @@
 #include "server/journal/core/journal.h"
 #include "server/journal/core/recording.h"
 #include "server/store/removal_log.h"
+#include "server/options/kept_keys.h"
+#include "server/store/eviction/keep_all.h"
 
 static bool is_database(const struct exec *x, int64_t db)
 {
@@ -100,11 +102,12 @@ const char *databases_keep(struct server *server)
 {
     const struct options *o = &server->options;
     struct slice words = slice_of(o->keep);
+    uint64_t bytes = options_kept_bytes_max(o, server_memory_limit(o));
 
     if (!store_keep_ok(words))
         return "use words such as db:1 for a database, and session:* for all keys that begin like this";
-    if (!store_set_keep(server->store, words, server->databases,
-                        option_share(o->keep_memory, server_memory_limit(o))))
+    if (!(options_keep_by_policy(o) ? store_keep_by_policy(server->store, bytes)
+                                    : store_set_keep(server->store, words, server->databases, bytes)))
         return "there is not enough memory";
     return NULL;
 }

@@ -4,6 +4,7 @@
 
 #include "server/base/lock.h"
 #include "server/core/state.h"
+#include "server/options/kept_keys.h"
 
 static const struct {
     const char *word, *sentence;
@@ -48,5 +49,5 @@ bool protection_is_wanted(struct server *server)
     if (server->standby == NULL)
         return false;
     LOCKED(&server->options_lock);
-    return server->options.keep[0] != '\0';
+    return options_kept_keys(&server->options)[0] != '\0';
 }

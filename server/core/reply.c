@@ -9,6 +9,7 @@
 #include "server/base/racy.h"
 #include "server/core/stats/statistics.h"
 #include "server/store/eviction/keep_full.h"
+#include "server/options/kept_keys.h"
 
 enum { ERROR_TEXT_MAX = 1024 };
 
@@ -172,9 +173,12 @@ bool reply_not_integer(struct exec *x)
 
 const char *no_room_error(const struct exec *x)
 {
-    return x->local != NULL && store_keep_was_full(x->local) ? NO_ROOM
-               " The kept keys have used up their part of it, which is 'keep-memory'."
-                                                             : NO_ROOM;
+    if (x->local != NULL && store_keep_was_full(x->local))
+        return NO_ROOM " The kept keys have used up their part of it, which is 'keep-memory'.";
+    if (x->options != NULL && options_assume_noeviction(x->options))
+        return NO_ROOM
+            " The configuration is one for Redis and sets no 'maxmemory-policy', so nothing is evicted.";
+    return NO_ROOM;
 }
 
 bool reply_store_refused(struct exec *x, enum store_status why)

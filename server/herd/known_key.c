@@ -3,6 +3,7 @@
 #include "server/core/hooks.h"
 #include "server/herd/places.h"
 #include "server/herd/protect.h"
+#include "server/store/eviction/keep_all.h"
 
 enum {
     /* Without a rule, this number of clients get a miss before others wait. Two or three requests for the
@@ -42,7 +43,8 @@ bool known_find(const struct exec *x, const struct key *key, struct known *k)
     struct slice name = key_slice(key);
 
     k->rule = rules != NULL ? rules_find(rules, name) : NULL;
-    if ((k->rule == NULL && rules != NULL && !rules->automatic) || store_keeps(x->store, key->db, name))
+    if ((k->rule == NULL && rules != NULL && !rules->automatic) ||
+        store_keeps_by_name(x->store, key->db, name))
         return false;
     k->prefix = herd_prefix(x, name);
     k->fill_profile = fill_profiles_of(x->server->herd->fill_profiles, k->prefix, x->steady);

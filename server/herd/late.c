@@ -12,6 +12,7 @@
 #include "server/herd/protect.h"
 #include "server/herd/refresh.h"
 #include "server/nodes/control/routes.h"
+#include "server/store/eviction/keep_all.h"
 
 bool protect_has_missed(const struct exec *x, const struct key *key)
 {
@@ -271,7 +272,7 @@ void protect_drop_slow(struct exec *x, struct store_edit *edit)
     int64_t grace_ms;
 
     edit->announced = true; /* by protect_deleted() */
-    if (rule == NULL || !rule->soft_deletes || store_keeps(x->store, edit->key.db, herd_name(edit))) {
+    if (rule == NULL || !rule->soft_deletes || store_keeps_by_name(x->store, edit->key.db, herd_name(edit))) {
         store_edit_drop(edit);
         return;
     }
@@ -406,7 +407,7 @@ uint32_t herd_shape(void *arg, const struct store_edit *before, struct store_val
         return took;
     if (!before->announced)
         note_change(arg, &before->key);
-    if (store_keeps(((struct server *)arg)->store, before->key.db, herd_name(before)))
+    if (store_keeps_by_name(((struct server *)arg)->store, before->key.db, herd_name(before)))
         return took;
     if (value->herd.fill_ms > 0 && rule->early != EARLY_OFF && comes_from_client(&before->key))
         refresh_plan(before, value);

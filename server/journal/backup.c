@@ -13,6 +13,7 @@
 #include "server/journal/backup_file.h"
 #include "server/journal/backup_inside.h"
 #include "server/push/park.h"
+#include "server/options/kept_keys.h"
 
 /* If the disk is slower than the clients, so many bytes of changes may wait, or this part of maxmemory. */
 enum { BACKLOG_MAX = 256 << 20, BACKLOG_PART = 8 };
@@ -70,9 +71,10 @@ const char *backup_refusal(struct server *server)
 
     if (server->backups.began_ms != 0)
         return "ERR Background save already in progress";
-    if (server->options.keep[0] == '\0')
+    if (options_kept_keys(&server->options)[0] == '\0')
         return "ERR nothing is saved now: a backup contains only the keys that the option keep names, for "
-               "example keep 'session:*'. These keys are never evicted";
+               "example keep 'session:*', or all keys with maxmemory-policy noeviction. These keys are never "
+               "evicted";
     return NULL;
 }
 

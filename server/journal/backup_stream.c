@@ -25,6 +25,7 @@
 #include "server/journal/backup_inside.h"
 #include "server/options/keep_words.h"
 #include "server/store/eviction/keep_watch.h"
+#include "server/options/kept_keys.h"
 
 enum { REPLY_BYTES = 2 << 20, REPLY_FRAMES = 16, SILENT_MS = 30 * 1000 };
 
@@ -106,7 +107,7 @@ static bool permit_kept_keys(struct exec *x, const struct request *rq)
     struct slice word;
 
     pthread_mutex_lock(&x->server->options_lock);
-    snprintf(keep, sizeof keep, "%s", x->server->options.keep);
+    snprintf(keep, sizeof keep, "%s", options_kept_keys(&x->server->options));
     pthread_mutex_unlock(&x->server->options_lock);
     for (struct slice rest = slice_of(keep); keep_word_next(&rest, &word);) {
         struct slice prefix = word;

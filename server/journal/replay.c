@@ -16,6 +16,7 @@
 #include "server/store/eviction/moved.h"
 #include "server/store/eviction/overdraft.h"
 #include "server/store/packing/repack.h"
+#include "server/options/kept_keys.h"
 
 enum {
     BEHIND_MS = 60 * 1000,
@@ -169,7 +170,7 @@ static void give_back(struct replay *r)
 
     store_overdraw(r->x.local, r->overdraft);
     store_set_item_max(r->x.store, o->max_item_size);
-    store_set_keep_max(r->x.store, option_share(o->keep_memory, r->memory));
+    store_set_keep_max(r->x.store, options_kept_bytes_max(o, r->memory));
     if (r->flush_at.ms != 0)
         atomic_store(&r->server->flush_at_ms, clock_steady().ms + (left_ms > 0 ? left_ms : 0));
 }

@@ -226,6 +226,21 @@ static bool check_promises(struct reading *r)
     return true;
 }
 
+/* The option still counts as not given, so that the node can say where the policy comes from. */
+static bool choose_policy(struct reading *r)
+{
+    const struct option_row *row = option_row_find("maxmemory-policy");
+    uint8_t *given = &r->o->given[row - option_rows];
+    const char *policy = options_default_policy(r->o);
+
+    if (*given != OPTION_DEFAULT || strcmp(policy, r->o->maxmemory_policy) == 0)
+        return true;
+    if (option_row_set(r->o, row, policy, r->err) != OPTION_OK)
+        return false;
+    *given = OPTION_DEFAULT;
+    return true;
+}
+
 static bool check_appendonly(struct reading *r)
 {
     const char *why = r->o->appendonly ? options_against_appendonly(r->o) : NULL;
@@ -264,7 +279,7 @@ static bool check_min_replicas(struct reading *r)
 static bool finish(struct reading *r, bool good)
 {
     options_note_redis_snapshot(r->o);
-    good = good && check_promises(r) && check_appendonly(r) && check_min_replicas(r);
+    good = good && check_promises(r) && choose_policy(r) && check_appendonly(r) && check_min_replicas(r);
     for (size_t i = 0; i < OPTIONS_REDIS; i++)
         free(r->where[i]);
     return good;

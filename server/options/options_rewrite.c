@@ -136,15 +136,23 @@ static bool rewrite_line(struct rewrite *r, const struct line *line)
     return write_option(r, (size_t)line->sets);
 }
 
-/* Adds options that the file does not contain yet. Values that were not set by a user are not written, for
- * example if the node has lowered maxmemory for this machine. */
+/* Values that were not set by a user are not written, for example if the node has lowered maxmemory for this
+ * machine. But the default policy depends on other options, and the next start must not change the policy. */
+static bool is_missing(const struct rewrite *r, const char *name)
+{
+    if (strcmp(name, "maxmemory-policy") == 0 && options_given(&r->as_written, name) == OPTION_DEFAULT &&
+        strcmp(r->now->maxmemory_policy, options_default_policy(r->now)) != 0)
+        return true;
+    return options_given(r->now, name) != OPTION_DEFAULT && !same(r->now, &r->as_written, name);
+}
+
+/* Adds options that the file does not contain yet. */
 static bool add_rest(struct rewrite *r)
 {
     for (size_t i = 0; i < options_count_all(); i++) {
         const char *name = options_name(i);
 
-        if (strcmp(name, options_find(name)) != 0 || options_given(r->now, name) == OPTION_DEFAULT ||
-            same(r->now, &r->as_written, name))
+        if (strcmp(name, options_find(name)) != 0 || !is_missing(r, name))
             continue;
         if (!r->has_mark)
             fprintf(r->out, "\n%s\n", mark);

@@ -137,6 +137,8 @@ bool redis_option_kept(const struct options *o, const struct option_row *row, co
                        struct option_error *err);
 /* Returns true if the configuration was written for Redis, or if the node has found data of Redis. */
 bool options_are_for_redis(const struct options *o);
+/* Returns the policy that these options would get if they named none. */
+const char *options_default_policy(const struct options *o);
 /* Returns true if Redis would write snapshots with this configuration. It does unless there is `save ""`. */
 bool redis_would_save(const struct options *o);
 /* Returns true if the operator has chosen a policy that evicts keys. */

@@ -8,6 +8,7 @@
 #include "server/base/log.h"
 #include "server/options/keep_words.h"
 #include "server/options/options_table.h"
+#include "server/options/kept_keys.h"
 
 enum {
     TINY_BYTES = 16 * 1024, /* a smaller share of the memory is a percentage or a size without its unit */
@@ -115,7 +116,7 @@ static bool warns_about_standby(const struct options *o, struct option_error *wh
         if (has_any(word, ",;") && memchr(word.data, '*', word.len - 1) != NULL)
             return say(why, "%.*s is a single pattern. Write spaces between several patterns", SHOWN(word));
     }
-    if (strcmp(o->standby, "kept") == 0 && o->keep[0] == '\0')
+    if (strcmp(o->standby, "kept") == 0 && options_kept_keys(o)[0] == '\0')
         return say(why, "kept copies nothing as long as the option keep names no keys");
     if (options_get(o, "consistency", consistency) && strcmp(consistency, "strict") != 0)
         return say(why, "no key gets a replica, because this needs consistency strict");
@@ -128,11 +129,18 @@ static bool warns_about_standby(const struct options *o, struct option_error *wh
 
 static bool warns_about_policy(const struct options *o, struct option_error *why)
 {
+    if (options_assume_noeviction(o))
+        return say(
+            why,
+            "the configuration is one for Redis, and names no policy. So the policy is noeviction, as in "
+            "Redis, and a full node refuses writes. For a cache, write maxmemory-policy %s. To confirm "
+            "the present choice, write maxmemory-policy noeviction",
+            option_row_find("maxmemory-policy")->value);
     return options_given(o, "maxmemory-policy") == OPTION_DEFAULT && o->keep[0] == '\0' &&
            options_are_for_redis(o) &&
            say(why,
-               "the configuration is one for redis, and names no policy. redis then evicts nothing, but "
-               "Corral evicts any key, also queues and sessions. Name these in keep, or write "
+               "this node seems to replace Redis, and no policy is set. Redis then evicts nothing, but "
+               "this node evicts any key, also queues and sessions. Name these in keep, or write "
                "maxmemory-policy noeviction. For a pure cache, write maxmemory-policy %s",
                o->maxmemory_policy);
 }
@@ -188,7 +196,7 @@ static bool warns_about_save_file(const struct options *o, struct option_error *
 
 static bool warns_about_dbfilename(const struct options *o, struct option_error *why)
 {
-    return o->keep[0] != '\0' && options_name_redis_file(o, o->dbfilename) &&
+    return options_kept_keys(o)[0] != '\0' && options_name_redis_file(o, o->dbfilename) &&
            say(why,
                "backups go to %.80s.corral, because Redis would not start with Corral's format under the "
                "name of its own file. Let your scripts copy that file, and write its name here",
@@ -197,7 +205,7 @@ static bool warns_about_dbfilename(const struct options *o, struct option_error 
 
 static bool warns_about_backup_age(const struct options *o, struct option_error *why)
 {
-    return o->backup_max_age > 0 && o->keep[0] == '\0' &&
+    return o->backup_max_age > 0 && options_kept_keys(o)[0] == '\0' &&
            say(why, "no backup can succeed as long as the option keep names no keys");
 }
 

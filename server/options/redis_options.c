@@ -7,6 +7,7 @@
 
 #include "server/base/check.h"
 #include "server/base/log.h"
+#include "server/options/kept_keys.h"
 #include "server/options/options_table.h"
 
 /* ---- values ---- */
@@ -123,15 +124,14 @@ const char *options_against_appendonly(const struct options *o)
         return "appendonly is not for nodes of a cluster, because other nodes serve the keys of a crashed "
                "one. "
                "Use standby kept there";
-    if (o->keep[0] == '\0' && options_ask_for_eviction(o))
+    if (options_kept_keys(o)[0] != '\0')
+        return NULL;
+    if (options_ask_for_eviction(o))
         return "appendonly writes only kept keys, and the option keep names none. Kept keys are never "
                "evicted, so name only sessions and jobs, for example keep db:1 session:*. For a pure cache, "
                "write appendonly no and save-file items";
-    if (o->keep[0] == '\0')
-        return "appendonly writes only kept keys, and the option keep names none. Add the line keep db:1 for "
-               "a database, or keep * for all keys, together with keep-memory 100%. Kept keys are never "
-               "evicted";
-    return NULL;
+    return "appendonly writes only kept keys, and the option keep names none. Add the line keep db:1 for "
+           "a database, or maxmemory-policy noeviction for all keys. Kept keys are never evicted";
 }
 
 const char *options_against_min_replicas(const struct options *o)
@@ -153,6 +153,13 @@ bool options_are_for_redis(const struct options *o)
             return true;
     }
     return false;
+}
+
+/* Redis evicts nothing by default, so its users may store jobs and sessions without saying so. */
+const char *options_default_policy(const struct options *o)
+{
+    return options_are_for_redis(o) && o->keep[0] == '\0' ? "noeviction"
+                                                          : option_row_find("maxmemory-policy")->value;
 }
 
 bool redis_would_save(const struct options *o)

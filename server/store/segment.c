@@ -136,14 +136,14 @@ void segment_clear(struct segment_log *log)
     CHECK(log->live == 0 && log->in_use == 0);
 }
 
-void segment_join_queues(struct segment_log *log)
+void segment_join_queues(struct segment_log *log, unsigned to, unsigned from)
 {
-    struct segment_queue *a = &log->queues[0], *b = &log->queues[1];
+    struct segment_queue *a = &log->queues[to], *b = &log->queues[from];
 
     if (b->oldest == 0)
         return;
     for (uint32_t g = b->oldest; g != 0; g = log->segments[g].newer)
-        log->segments[g].queue = 0;
+        log->segments[g].queue = (uint8_t)to;
     if (a->newest != 0 && log->segments[a->newest].live == 0)
         segment_release(log, a->newest); /* a sealed segment without live items would never be freed */
     if (a->newest != 0) {

@@ -138,8 +138,8 @@ void segment_hand_back(struct segment_log *log);
 void segment_clear(struct segment_log *log);
 /* Closes the open segment of a queue. The next append opens a new one. */
 void segment_seal(struct segment_log *log, unsigned queue);
-/* Appends queue 1 to the newest end of queue 0. */
-void segment_join_queues(struct segment_log *log);
+/* Appends the queue `from` to the newest end of the queue `to`. */
+void segment_join_queues(struct segment_log *log, unsigned to, unsigned from);
 
 static inline uint64_t segment_bytes_held(const struct segment_log *log)
 {

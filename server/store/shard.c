@@ -452,7 +452,7 @@ bool shard_set_policy(struct shard *s, enum evict_scope scope, const struct evic
     s->type = type;
     s->scope = type == NULL ? EVICT_NOTHING : scope;
     s->policy = next;
-    segment_join_queues(&s->log);
+    segment_join_queues(&s->log, 0, 1);
     if (linked)
         policy_change_begin(s, &h);
     else if (type != NULL)

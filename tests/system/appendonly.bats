@@ -372,3 +372,22 @@ fill() # PREFIX
     done
     not grep 'warning event=journal' "$LOG"
 }
+
+@test "without keep, noeviction selects all keys for the journal and for backups" {
+    local options=(--dir "$DIR" --appendonly yes --maxmemory-policy noeviction)
+
+    start_node "${options[@]}"
+    is OK cli MSET a 1 kept:b 2
+    is 1 cli -n 3 RPUSH jobs job
+    cli CONFIG SET maxmemory-policy allkeys-lru | grep -q 'appendonly writes only kept keys'
+    crash
+    start_node "${options[@]}"
+    is $'1\n2' cli MGET a kept:b
+    is job cli -n 3 LINDEX jobs 0
+    corral backup "$DIR/all"
+    is "3 keys and 0 libraries of functions can be restored" corral restore --check "$DIR/all"
+    is OK cli CONFIG SET keep 'kept:*'
+    eventually is 1 info kept_keys
+    corral backup "$DIR/some"
+    [[ $(corral restore --check "$DIR/some") == "1 key"* ]]
+}

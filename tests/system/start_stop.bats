@@ -464,7 +464,7 @@ PY
     [ "$status" -eq 1 ]
     [[ $output == *"conf:2: 'save'"*"only when it stops"*"accept-redis-conf"* ]]
     NODE_FILE=("$BATS_TEST_TMPDIR/conf")
-    start_node --accept-redis-conf
+    start_node --accept-redis-conf --maxmemory-policy allkeys-lru
     grep -q 'warning event=redis_options_not_kept options=save,appendonly:' "$LOG"
     is $'appendonly\nno' cli CONFIG GET appendonly
     cli CONFIG SET appendonly yes | grep -q "the option keep names none"
@@ -480,6 +480,23 @@ PY
     cli INFO server | grep -q '^config_advice0:maxmemory-policy: '
     is OK cli CONFIG SET maxmemory-policy allkeys-s3fifo
     is "" sed -n /^config_advice/p <(cli INFO server)
+}
+
+@test "a redis.conf without a policy evicts nothing, and the node says why" {
+    printf '%s\n' "maxmemory 16mb" "pack no" >"$BATS_TEST_TMPDIR/redis.conf"
+    NODE_FILE=("$BATS_TEST_TMPDIR/redis.conf")
+    "$CORRAL_BIN/corrald" "${NODE_FILE[@]}" --port "$(free_port)" --memcache-port 0 --check-config 2>&1 |
+        grep -q "So the policy is noeviction"
+    start_node
+    grep -q "So the policy is noeviction" "$LOG"
+    run cli EVAL "for i = 1, 400 do redis.call('SET', i, string.rep('x', 100000), 'EX', 600) end" 0
+    [[ $output == "OOM command not allowed when used memory > 'maxmemory'."*"sets no 'maxmemory-policy'"* ]]
+    is 0 info evicted_keys
+    is OK cli CONFIG SET maxmemory-policy allkeys-adaptive
+    is OK cli CONFIG REWRITE
+    stop_node
+    start_node
+    is allkeys-adaptive info maxmemory_policy
 }
 
 @test "relative paths begin at dir, which may be missing if there are none" {

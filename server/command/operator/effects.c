@@ -18,6 +18,8 @@
 #include "server/push/events.h"
 #include "server/push/tracking.h"
 #include "server/store/eviction/policy.h"
+#include "server/options/kept_keys.h"
+#include "server/store/eviction/keep_all.h"
 
 /* Corral accepts any value, like redis, and the shards use as much of it as they can. But if the operator has
  * limited the addresses, a value that fits the machine could have no effect at all. */
@@ -29,7 +31,7 @@ static const char *apply_maxmemory(struct server *server)
     if (used < server->options.maxmemory && machine_limits_addresses())
         return "the process has too few addresses for it: allow four times as much (ulimit -v, ulimit -d, "
                "vm.overcommit_memory), and restart the node with this value";
-    store_set_keep_max(server->store, option_share(server->options.keep_memory, limit));
+    store_set_keep_max(server->store, options_kept_bytes_max(&server->options, limit));
     if (used < limit)
         log_event(LOG_LEVEL_NOTICE, "maxmemory_fitted",
                   "wanted=%llu used=%llu: the shards of this process cannot use more; after a restart, there "
@@ -38,7 +40,7 @@ static const char *apply_maxmemory(struct server *server)
     return NULL;
 }
 
-static const char *apply_policy(struct server *server)
+static const char *set_policy(struct server *server)
 {
     enum evict_scope scope;
     const struct evict_type *policy;
@@ -50,6 +52,19 @@ static const char *apply_policy(struct server *server)
         /* some policies need to know how long fills take, and this call starts the measurement */
         return protect_apply(server);
     return "there is not enough memory to change it";
+}
+
+/* noeviction may select the kept keys. They change while it is in effect, because that is much faster. */
+static const char *apply_policy(struct server *server)
+{
+    const struct options *o = &server->options;
+    const char *why = o->appendonly ? options_against_appendonly(o) : NULL;
+
+    if (why == NULL && store_keeps_by_policy(server->store) && !options_keep_by_policy(o))
+        why = databases_keep(server);
+    if (why == NULL)
+        why = set_policy(server);
+    return why == NULL && options_keep_by_policy(o) ? databases_keep(server) : why;
 }
 
 static const char *apply_shadows(struct server *server)

@@ -42,6 +42,7 @@
 #include "server/push/pubsub.h"
 #include "server/push/tracking.h"
 #include "server/store/prefix_sizes.h"
+#include "server/store/eviction/keep_all.h"
 
 enum { LINE_MAX_BYTES = 1024, USUAL_BYTES = 12 * 1024 };
 
@@ -333,6 +334,7 @@ static void info_memory(struct info *info)
     number(info, "kept_replica_keys", s->kept_hidden);
     number(info, "kept_bytes", s->kept_bytes);
     number(info, "kept_bytes_max", store_keep_max(server->store));
+    number(info, "kept_by_policy", store_keeps_by_policy(server->store));
     number(info, "kept_refused", s->kept_refused);
     keep_advice(server->store, info->x->now, advice);
     line(info, "kept_advice:%s", advice);

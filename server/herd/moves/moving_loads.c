@@ -8,6 +8,7 @@
 #include "server/herd/open_misses.h"
 #include "server/herd/protect.h"
 #include "server/nodes/control/routes.h"
+#include "server/store/eviction/keep_all.h"
 
 struct moving_key {
     struct worker *worker;
@@ -142,7 +143,7 @@ void loads_give(struct worker *w, const struct key *key, struct out *out)
 
     m.moment = (struct load_moment){clock_steady(), (uint32_t)store_last_drop(w->server->store)};
     give_delete(&m);
-    if (m.fetching == NULL || store_keeps(w->server->store, key->db, key_slice(key)))
+    if (m.fetching == NULL || store_keeps_by_name(w->server->store, key->db, key_slice(key)))
         return;
     if (fetching_knows(m.fetching, key->hash))
         give_row(&m);

@@ -13,6 +13,7 @@
 #include "server/nodes/remote/link/link.h"
 #include "server/nodes/remote/plan.h"
 #include "server/nodes/remote/snapshot/snapshot.h"
+#include "server/store/eviction/keep_all.h"
 
 /* Returns true if the request changes the user, the protocol or the tracking for the requests behind it. */
 static bool changes_settings(const struct queued *q)
@@ -133,8 +134,12 @@ static bool fills_cache(const struct transaction *t)
     return true;
 }
 
+/* The policy noeviction alone does not say that the keys are more than a cache, unless they have a replica.
+ */
 static bool names_kept_key(const struct exec *x, const struct transaction *t)
 {
+    if (store_keeps_by_policy(x->store) && x->server->standby == NULL)
+        return false;
     for (const struct queued *q = t->first; q != NULL; q = q->next) {
         if (request_names_kept_key(x, q->command, &q->request))
             return true;

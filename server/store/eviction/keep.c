@@ -4,6 +4,7 @@
 
 #include "server/options/keep_words.h"
 #include "server/store/dropped.h"
+#include "server/store/eviction/keep_all.h"
 #include "server/store/eviction/policy_change.h"
 #include "server/store/eviction/moved.h"
 #include "server/store/store_inside.h"
@@ -18,6 +19,7 @@ struct keep_rules {
     uint64_t first[4];                      /* one bit for each byte with which a prefix begins */
     bool any;                               /* the empty prefix: everything is kept */
     bool is_empty;                          /* only hidden databases are kept */
+    bool is_by_policy;                      /* see keep_all.h */
     uint32_t prefixes_len;
     struct slice prefixes[];
 };
@@ -117,18 +119,30 @@ static struct keep_rules *rules_new(struct slice text, const _Atomic uint8_t *da
     return r;
 }
 
-bool store_set_keep(struct store *store, struct slice text, const _Atomic uint8_t *databases, uint64_t bytes)
-{
-    struct keep_rules *older = atomic_load_explicit(&store->keep_rules, memory_order_relaxed);
-    bool is_empty = text.len == 0 || (text.len == 1 && text.data[0] == ' ');
-    bool needs_none = is_empty && older == NULL && !atomic_load(&store->kept.needs_rules);
-    struct keep_rules *rules = needs_none ? NULL : rules_new(text, databases);
+static void weigh(struct shard *s, uint64_t more, uint64_t more_hidden);
 
-    store_set_keep_max(store, bytes);
-    if (rules == NULL)
-        return needs_none;
-    rules->older = older;
-    rules->is_empty = is_empty;
+/* If all items go to one queue, and neither a policy nor a watcher has to learn about each of them, their
+ * segments can change the queue instead. So a full node evicts as soon as it has left noeviction. Returns
+ * false if the items have to move one by one. */
+static bool move_segments(struct shard *s)
+{
+    const struct keep_rules *rules = s->keep.rules;
+
+    if (!(rules->any || rules->is_empty) || s->type != NULL || atomic_load(&s->keep.total->is_watched) ||
+        s->keep.total->hidden_from != STORE_DATABASES_MAX)
+        return false;
+    CHECK(s->log.queues[1].oldest == 0 && !shard_has_spared(s));
+    compact_forget(s, 0);
+    segment_join_queues(&s->log, rules->any ? QUEUE_KEPT : 0, rules->any ? 0 : QUEUE_KEPT);
+    s->keep.items = rules->any ? s->index.items : 0;
+    weigh(s, (rules->any ? s->weight : 0) - s->keep.weight, 0);
+    s->changes++;
+    return true;
+}
+
+static void use_rules(struct store *store, struct keep_rules *rules)
+{
+    rules->older = atomic_load_explicit(&store->keep_rules, memory_order_relaxed);
     rules->always = store->keep_always;
     LOCKED(&store->marks_lock);
     atomic_store(&store->kept.has_moves, true);
@@ -136,9 +150,36 @@ bool store_set_keep(struct store *store, struct slice text, const _Atomic uint8_
     keep_watch_refresh(store);
     for (struct shard *s = NULL; (s = store_lock_next(store, s)) != NULL;) {
         s->keep.rules = rules;
-        s->keep.moves = s->index.items > 0;
+        s->keep.moves = s->index.items > 0 && !move_segments(s);
         s->keep.position = 0;
     }
+}
+
+bool store_set_keep(struct store *store, struct slice text, const _Atomic uint8_t *databases, uint64_t bytes)
+{
+    bool is_empty = text.len == 0 || (text.len == 1 && text.data[0] == ' ');
+    bool needs_none = is_empty && store_keep_version(store) == 0 && !atomic_load(&store->kept.needs_rules);
+    struct keep_rules *rules = needs_none ? NULL : rules_new(text, databases);
+
+    store_set_keep_max(store, bytes);
+    if (rules == NULL)
+        return needs_none;
+    rules->is_empty = is_empty;
+    use_rules(store, rules);
+    return true;
+}
+
+bool store_keep_by_policy(struct store *store, uint64_t bytes)
+{
+    struct keep_rules *rules;
+
+    store_set_keep_max(store, bytes);
+    if (store_keeps_by_policy(store))
+        return true;
+    if ((rules = calloc(1, sizeof *rules)) == NULL)
+        return false;
+    rules->any = rules->is_by_policy = true;
+    use_rules(store, rules);
     return true;
 }
 
@@ -248,6 +289,27 @@ bool store_keeps(const struct store *store, unsigned db, struct slice name)
     const struct keep_rules *rules = atomic_load_explicit(&store->keep_rules, memory_order_acquire);
 
     return __builtin_expect(rules != NULL, 0) && keep_has(rules, db, name);
+}
+
+bool store_keeps_by_policy(const struct store *store)
+{
+    const struct keep_rules *rules = atomic_load_explicit(&store->keep_rules, memory_order_acquire);
+
+    return rules != NULL && rules->is_by_policy;
+}
+
+bool store_keeps_by_name(const struct store *store, unsigned db, struct slice name)
+{
+    const struct keep_rules *rules = atomic_load_explicit(&store->keep_rules, memory_order_acquire);
+
+    return __builtin_expect(rules != NULL, 0) && !rules->is_by_policy && keep_has(rules, db, name);
+}
+
+bool store_keeps_all(const struct store *store)
+{
+    const struct keep_rules *rules = atomic_load_explicit(&store->keep_rules, memory_order_acquire);
+
+    return rules != NULL && rules->any;
 }
 
 bool store_keeps_db(const struct store *store, unsigned db)

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "server/store/eviction/sampling.h"
+#include "server/store/eviction/keep_all.h"
 
 enum { CURVE_VALID_MS = 24 * 3600 * 1000 };
 
@@ -154,8 +155,8 @@ static uint8_t family_of(const struct key *key)
     return (uint8_t)XXH3_64bits(key->data, len);
 }
 
-/* Sets the weight, and returns false if the item is kept. A read must not wait for the lock, so its weight
- * may stay unknown. */
+/* Sets the weight, and returns false if the option keep names the item. A read must not wait for the lock, so
+ * its weight may stay unknown. */
 static bool weigh(struct shard *s, const struct key *key, bool has_lock, uint32_t *weight)
 {
     struct found f;
@@ -164,7 +165,7 @@ static bool weigh(struct shard *s, const struct key *key, bool has_lock, uint32_
     if (!has_lock && pthread_mutex_trylock(&s->lock) != 0)
         return true;
     f = shard_find(s, key);
-    is_kept = f.ref != 0 && shard_is_kept(s, f.ref);
+    is_kept = f.ref != 0 && shard_is_kept(s, f.ref) && !store_keeps_by_policy(s->store);
     *weight = f.ref != 0 ? (uint32_t)shard_weight_of(&f) : 0;
     if (!has_lock)
         pthread_mutex_unlock(&s->lock);

@@ -38,7 +38,7 @@ static struct node_figures figures_of(const redisReply *info)
                                  .evicted = figure(info, "evicted_keys"),
                                  .granules = figure(info, "cluster_granules_held"),
                                  .keys = node_cached_keys(info),
-                                 .kept = figure(info, "kept_bytes"),
+                                 .kept = named_in_keep(info, "kept_bytes"),
                                  .kept_max = figure(info, "kept_bytes_max"),
                                  .memory = node_sizing(info, figure(info, "mrc_memory")),
                                  .is_packed = figure(info, "packed_saved_bytes") > 0};

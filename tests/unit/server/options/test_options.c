@@ -634,11 +634,25 @@ static void traps_of_a_redis_configuration_are_explained(void **state)
     expect_lines("backup-max-age 60\n", "keep", "", "no backup can succeed");
     expect_lines("cluster-enabled no\n", "save-file", "", NULL); /* nothing here is for Redis */
     assert_int_equal(PARSE("--appendonly", "yes"), OPTIONS_WRONG);
-    assert_non_null(strstr(err.text, "keep * for all keys, together with keep-memory 100%"));
+    assert_non_null(strstr(err.text, "maxmemory-policy noeviction for all keys"));
     assert_int_equal(PARSE("--appendonly", "yes", "--maxmemory-policy", "allkeys-lru"), OPTIONS_WRONG);
     assert_null(strstr(err.text, "keep *"));
     assert_non_null(strstr(err.text, "save-file items. With accept-redis-conf, the node starts without it"));
 #undef SINGLE
+}
+
+static void a_configuration_for_redis_gets_its_default_policy(void **state)
+{
+#define FOR_REDIS "maxmemory 1gb\nsave ''\n"
+    (void)state;
+    expect_lines(FOR_REDIS, "maxmemory-policy", "noeviction", "So the policy is noeviction");
+    expect_lines(FOR_REDIS "maxmemory-policy noeviction\n", "maxmemory-policy", "noeviction", NULL);
+    expect_lines(FOR_REDIS "maxmemory-policy allkeys-lru\n", "maxmemory-policy", "allkeys-lru", NULL);
+    expect_lines(FOR_REDIS "keep db:1\n", "maxmemory-policy", "allkeys-adaptive", NULL);
+    expect_lines("maxmemory 1gb\n", "maxmemory-policy", "allkeys-adaptive", NULL);
+    expect_lines(FOR_REDIS "cluster-enabled no\nappendonly yes\n", "appendonly", "yes",
+                 "So the policy is noeviction");
+#undef FOR_REDIS
 }
 
 /* The image names its own file first. /dev/null stands for both files. */
@@ -691,6 +705,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(defaults_are_the_documented_ones),
         TEST(traps_of_a_redis_configuration_are_explained),
+        TEST(a_configuration_for_redis_gets_its_default_policy),
         TEST(the_command_of_a_redis_container_may_follow_a_file),
         TEST(flags_of_memcached_get_our_options),
         TEST(values_come_back_as_config_get_shows_them),

@@ -185,7 +185,8 @@ static void accept_redis_conf_takes_it_wherever_it_stands(void **state)
     char *args[] = {"corrald", NULL, "--accept-redis-conf", "--port", "7000"};
 
     (void)state;
-    assert_true(load("appendonly yes\nsave 900 1\nsave 300 10\naccept-redis-conf yes\n"));
+    assert_true(
+        load("appendonly yes\nmaxmemory-policy lru\nsave 900 1\nsave 300 10\naccept-redis-conf yes\n"));
     expect_shown("appendonly", "no");
     expect_shown("save", "");
     reset_options();

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <cmocka.h>
 
+#include "server/store/eviction/keep_all.h"
 #include "server/store/eviction/moved.h"
 #include "server/store/store.h"
 #include "tests/unit/support/store_rig.h"
@@ -20,7 +21,7 @@ static struct rig rig_with(enum evict_scope scope, const char *policy)
                                   .shards = 2,
                                   .workers = 1,
                                   .scope = scope,
-                                  .policy = evict_type_find(policy),
+                                  .policy = policy != NULL ? evict_type_find(policy) : NULL,
                                   .seed = 3};
 
     return rig_open(&config);
@@ -136,6 +137,44 @@ static void more_than_keep_memory_is_refused(void **state)
     store_set_keep_max(r.store, 3 * MIB);
     assert_int_equal(put(&r, 0, "session", stored, VALUE), STORE_OK);
     rig_free(&r);
+}
+
+static unsigned fill_until_refused(struct rig *r, const char *kind)
+{
+    unsigned stored = 0;
+
+    while (put(r, 0, kind, stored, VALUE) == STORE_OK)
+        stored++;
+    return stored;
+}
+
+/* The store gets no tick after the changes, because a client's next write comes before one. */
+static void keeping_by_policy_takes_no_memory_and_no_time(void **state)
+{
+    static const char *const policies[] = {"lru", "adaptive"};
+    struct rig r = rig_with(EVICT_NOTHING, NULL);
+    unsigned fit = fill_until_refused(&r, "job");
+
+    (void)state;
+    rig_free(&r);
+    for (size_t i = 0; i < sizeof policies / sizeof *policies; i++) {
+        r = rig_with(EVICT_NOTHING, NULL);
+        assert_true(store_keep_by_policy(r.store, MEMORY));
+        assert_in_range(fill_until_refused(&r, "job"), fit - fit / 200, fit + fit / 200);
+        assert_true(store_keeps(r.store, 0, slice_of("job:0")));
+        assert_false(store_keeps_by_name(r.store, 0, slice_of("job:0")));
+        set_keep(&r, "", MEMORY / 2);
+        assert_true(store_set_policy(r.store, EVICT_ALLKEYS, evict_type_find(policies[i])));
+        assert_int_equal(stats_of(&r).kept, 0);
+        for (unsigned n = 0; n < SESSIONS; n++)
+            assert_int_equal(put(&r, 0, "page", n, VALUE), STORE_OK);
+        store_check(r.store);
+        assert_true(store_set_policy(r.store, EVICT_NOTHING, NULL));
+        assert_true(store_keep_by_policy(r.store, MEMORY));
+        assert_int_equal(stats_of(&r).kept, stats_of(&r).items);
+        store_check(r.store);
+        rig_free(&r);
+    }
 }
 
 /* New rules also count for what is there, and a new policy does not evict what is kept. */
@@ -336,6 +375,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(kept_keys_stay_with_every_policy),
         cmocka_unit_test(more_than_keep_memory_is_refused),
+        cmocka_unit_test(keeping_by_policy_takes_no_memory_and_no_time),
         cmocka_unit_test(rules_and_policies_change),
         cmocka_unit_test(policies_with_an_order_change),
         cmocka_unit_test(a_hidden_database_is_kept_without_any_rule),
