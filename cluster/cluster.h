@@ -117,6 +117,9 @@ struct cluster_hooks {
     /* This node serves a granule without some or all of its earlier items. `had_holder` is false after a
      * start of the whole cluster. Returns true if kept keys may be among them. May be NULL. */
     bool (*lost)(void *owner, unsigned granule, bool had_holder);
+    /* A failed node had items of a granule, and this node gets only those that have a replica. May be NULL.
+     */
+    void (*failed_over)(void *owner, unsigned granule);
     /* The voters have changed. `is_foreign`: to those of another cluster (voters_replace()). May be NULL. */
     void (*voters)(void *owner, const struct voters_record *, bool is_foreign);
     /* Writes to the disk what this node must know after a restart as a voter. When it is written, call

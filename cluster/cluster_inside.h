@@ -197,6 +197,8 @@ int64_t claims_next_us(const struct cluster *);
 /* ---- leases_loss.c: granules that go on without their items ---- */
 /* This node will not get the items that this process has of the granule. */
 void loss_give_up_on(struct cluster *, unsigned granule, const struct node_process *process);
+/* This node gets the items that a failed process had of the granule from a replica. */
+void loss_use_replica(struct cluster *, unsigned granule);
 /* Raises the loss count in this node's entry, if its present items began with a loss. */
 void loss_announce(struct cluster *, unsigned granule);
 

@@ -255,6 +255,8 @@ void failover_won(struct cluster *c, unsigned g)
     if (was_donor) /* the items that the dead node has not pulled are valid again */
         c->granules[g].lease.items_id = c->granules[g].yielded.items_id;
     loss_give_up_on(c, g, &source);
+    if (failover->claim.has_replica && !failover->claim.is_transfer)
+        loss_use_replica(c, g);
     if (cluster_is_self(c, &source) || cluster_life(c, &source) != HOLDER_LIVES)
         source = no_process;
     claims_won(c, g, &source);
@@ -395,6 +397,7 @@ static void hear(struct cluster *c, const struct node_process *from, const struc
                                          .dead = holders_at(c->table, g)->holder,
                                          .manifest_entry = {.data_epoch = item->data_epoch, .source = *from}};
     } else if (accepts_replica(c, item)) {
+        loss_use_replica(c, g);
         if (cluster_is_self(c, from)) {
             pull_end(&c->granules[g]);
             set_promotion(c, g, &dead, PROMOTION_PULLED);

@@ -34,6 +34,13 @@ void loss_give_up_on(struct cluster *c, unsigned g, const struct node_process *p
         (void)is_reported(c, g, true);
 }
 
+/* The loss count stays, because the old copies of the replicated items must not be set aside. */
+void loss_use_replica(struct cluster *c, unsigned g)
+{
+    if (c->hooks.failed_over != NULL)
+        c->hooks.failed_over(c->hooks.owner, g);
+}
+
 void loss_confirm(struct cluster *c, unsigned g)
 {
     struct granule_loss *loss = &c->granules[g].loss;

@@ -24,7 +24,8 @@ class Ballast(Workload):
         self.run(self.play, client)
 
     def store(self, client):
-        requests = [["SET", "ballast:%d" % next(self.numbers), client.random.randbytes(VALUE_BYTES // 2).hex()]
+        ttl = ["EX", 1000] * self.weather.plan.options.get("maxmemory-policy", "").startswith("volatile-")
+        requests = [["SET", "ballast:%d" % next(self.numbers), client.random.randbytes(VALUE_BYTES // 2).hex(), *ttl]
                     for _ in range(MORE)]
         try:
             client.send(*requests)

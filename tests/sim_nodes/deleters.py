@@ -43,7 +43,7 @@ GROUP_FORMS = {"tag": Group("TAG"), "prefix": Group("PREFIX"), "mi": GroupInText
 def switch_on(plan, may_add_step):
     """These choices have their own random numbers, so they change nothing else in the plan."""
     rng = random.Random("deleters: %d" % plan.seed)
-    if plan.nodes < 3 or not plan.has_faults or plan.options.get("maxmemory-policy") == "noeviction" or rng.random() >= SHARE:
+    if plan.nodes < 3 or not plan.has_faults or plan.spares_keys() or rng.random() >= SHARE:
         return
     plan.clients.append(Deleters.NAME)
     if may_add_step and plan.state_files:

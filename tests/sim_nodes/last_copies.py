@@ -86,10 +86,14 @@ class LastCopies(Callers):
 
     def holders(self):
         nodes = self.weather.nodes
-        copies = {k: {k, nodes.standby_of(k)} - {None} for k in nodes.running()}
+        copies = {k: {k, nodes.standby_of(k) if self.plan.keeps(self.keys[0]) else k} - {None} for k in nodes.running()}
         homes = {slot: nodes.node_at(node[0]) for first, last, node, *_ in nodes.ask(nodes.running()[0], "CLUSTER", "SLOTS")
                  for slot in range(first, last + 1, 16)}
         return {key: copies[homes[slot_of(key) // 16 * 16]] for key in self.keys}
+
+    def is_pessimistic(self):
+        """Returns true if a failover may save the keys although they are not kept. The nodes cannot know whether it has."""
+        return self.plan.options.get("standby") == "yes" and not self.plan.keeps(self.keys[0])
 
     @contextlib.contextmanager
     def incident(self, crashed):
@@ -104,7 +108,7 @@ class LastCopies(Callers):
         signs = {"warning"} if count_warnings(nodes) > warnings else set()
         signs |= {"report" for k in nodes.running() if nodes.fields(k, "persistence", "kept_").get("loss_reported") == "1"}
         in_files = {key for key, value in values.items() if value.encode() in written}
-        self.incidents.append(last_copy_history.Incident(reads, holders, crashed, in_files, signs))
+        self.incidents.append(last_copy_history.Incident(reads, holders, crashed, in_files, signs, self.is_pessimistic()))
         self.weather.say("  %d kept keys are lost, and %d are in %d files" % (
             sum(o.outcome == MISS for o in reads), len(in_files), len(aside_files(nodes))))
         for k in nodes.running():

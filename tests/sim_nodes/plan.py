@@ -33,6 +33,7 @@ OPTIONS = {
 }
 KEPT = "plain:* {near}* far* pair:* value:* whole:* fate:kept:* resting:* watched:* listed:* giant:* quit:*"
 LONE_FAULTS = 0.6  # the share of the suitable seeds that end with the step `lone_fault`
+VOLATILE = 0.15  # the share of the seeds without another policy that have a volatile- one
 ARBITERS = 0.15  # the share of the larger clusters in which a voter has the weight 0
 # With appendonly: the clients whose keys are all kept
 JOURNAL_CLIENTS = ["values", "counters", "wholes", "resting", "watches", "giants"]
@@ -114,9 +115,16 @@ class Plan:
         rng = random.Random("policy: %d" % self.seed)
         if self.is_full and rng.random() < 0.3:  # the other seeds have the default, allkeys-adaptive
             self.options.setdefault("maxmemory-policy", rng.choice(["allkeys-s3fifo", "allkeys-lru"]))
+        if rng.random() < VOLATILE:
+            self.options.setdefault("maxmemory-policy", rng.choice(["volatile-lru", "volatile-ttl"]))
+
+    def kept_words(self):
+        """Without the option, noeviction keeps all keys. But the clients `rules` set it."""
+        keeps_all = self.options.get("maxmemory-policy") == "noeviction" and "rules" not in self.clients
+        return self.options.get("keep", "*" * keeps_all).split()
 
     def keeps(self, key):
-        return any(key.startswith(word[:-1]) for word in self.options.get("keep", "").split())
+        return any(key.startswith(word[:-1]) for word in self.kept_words())
 
     def spares_keys(self):
         """Returns true if the policy leaves some keys or all of them alone, whatever their names."""

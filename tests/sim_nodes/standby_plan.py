@@ -1,4 +1,6 @@
 """standby_plan.py - the plan of every fourth seed: a cluster with `keep` and `standby`, whose nodes crash."""
+import random
+
 import deleters
 import illness_steps  # noqa: F401
 import limits
@@ -57,3 +59,6 @@ class StandbyPlan(Plan):
         kinds = [*steps.STANDBYS, *MORE_STEPS, *["crash_in_takeover"] * (2 if self.nodes > 3 else 0)]
         self.steps = [self.step(number, choose(kinds)) for number in range(1, self.random.randint(2, 4) + 1)]
         self.choose_writes()
+        if not self.is_full and random.Random("standby policy: %d" % seed).random() < 0.3:
+            del self.options["keep"]
+            self.options["maxmemory-policy"] = "noeviction"

@@ -257,7 +257,7 @@ def visit(w):
         voters = voters_in([w.nodes.figures(other) for other in w.nodes.serving()])
         may_crash = w.plan.has_faults and len(w.nodes.serving()) > 3 and machine.ADDRESS % k not in voters
         if may_crash and w.random.random() < 0.3:
-            is_awaited = {"keep", "standby"} <= w.plan.options.keys() and w.nodes.protection(k).get("protected") == "no"
+            is_awaited = w.plan.kept_words() and "standby" in w.plan.options and w.nodes.protection(k).get("protected") == "no"
             with w.during(w.faulty):
                 w.say("  node %d crashes" % k)
                 w.nodes.kill(k)

@@ -1,4 +1,6 @@
 """voter_plan.py - the plan of every eighth seed: a cluster with state files, in which a majority of the voters fails."""
+import random
+
 import bystanders
 import steps
 import voter_steps  # noqa: F401
@@ -16,6 +18,9 @@ class VoterPlan(Plan):
         keep = {"keep": KEPT + " " + bystanders.KEEP}
         self.options = {"maxmemory": "64mb", **choose([{}, keep, {**keep, "standby": "kept"}, {**keep, "standby": "yes"}])}
         self.nodes = choose([3, 3, 3, 4, 6] if "keep" in self.options else [4, 5, 6])
+        if "keep" in self.options and random.Random("voter policy: %d" % seed).random() < 0.3:
+            del self.options["keep"]
+            self.options["maxmemory-policy"] = "noeviction"
         self.spares, self.sizes, self.arbiter = 0, {}, None
         self.threads = dict.fromkeys(range(1, self.nodes + 1), 1)
         self.state_files = self.has_faults = True

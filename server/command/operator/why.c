@@ -16,6 +16,7 @@
 #include "server/herd/prefix.h"
 #include "server/nodes/loss/losses.h"
 #include "server/store/removal_log.h"
+#include "server/store/eviction/moved.h"
 
 enum { TEXT_MAX = 300 };
 
@@ -151,7 +152,7 @@ static bool is_in_lost_slot(struct exec *x, const struct key *key)
 {
     struct losses *losses = control_losses(x->server);
 
-    return losses != NULL && store_keeps(x->store, key->db, key_slice(key)) &&
+    return losses != NULL && store_may_be_unevictable(x->store, key->db, key_slice(key)) &&
            losses_concern(losses, key_slice(key));
 }
 

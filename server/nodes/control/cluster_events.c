@@ -1,6 +1,7 @@
 /* cluster_events.c - the hooks through which the cluster reports on members, voters and losses. */
 #include "server/nodes/control/control_inside.h"
 #include "server/nodes/loss/losses.h"
+#include "server/store/eviction/moved.h"
 
 /* Time for the loss counts to arrive after a partition. Leftover keys stay meanwhile. */
 enum { RETURN_MS = 2000 };
@@ -31,13 +32,21 @@ static bool on_lost(void *owner, unsigned granule, bool had_holder)
 {
     struct control *c = owner;
 
-    if (!store_has_keep_rules(c->server->store))
+    if (!store_spares_keys(c->server->store))
         return false;
     server_note_loss(c->server); /* a node without its files cannot tell a new cluster from a lost one */
     if (!had_holder && !c->was_in_cluster)
         return false;
     losses_add_granule(c->losses, granule);
     return true;
+}
+
+static void on_failed_over(void *owner, unsigned granule)
+{
+    struct control *c = owner;
+
+    if (store_spares_unkept_keys(c->server->store))
+        losses_add_failover(c->losses, granule);
 }
 
 /* Written at once, because a voter must not answer before. */
@@ -91,6 +100,7 @@ struct cluster_hooks events_hooks(struct control *c)
                                .voters = on_voters,
                                .saves = drain_saves,
                                .lost = on_lost,
+                               .failed_over = on_failed_over,
                                .may_leave = drain_may_leave};
 
     if (c->state_dirty) /* there will be a state file */

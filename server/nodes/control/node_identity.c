@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "server/nodes/control/control_inside.h"
+#include "server/store/eviction/moved.h"
 
 enum {
     STATE_GAP_MS = 2000, /* minimum time between two writes of the state file */
@@ -154,7 +155,7 @@ static void gather_peers(struct control *c)
  * pair that fits. */
 static void keep_votes(struct control *c)
 {
-    bool protects_keys = c->server->standby != NULL || store_has_keep_rules(c->server->store);
+    bool protects_keys = c->server->standby != NULL || store_spares_keys(c->server->store);
     enum vote_task done = vote_writer_turn(c->votes, c->cluster, protects_keys);
     uint64_t votes = done == VOTES_WRITE ? c->state.boots : 0;
 

@@ -85,9 +85,10 @@ struct handover {
     uint64_t sweep_dropped;
     /* For the granules in `leftovers`: their loss count when this node last served them, or NO_FAILOVER. */
     uint16_t losses[GRANULES_MAX];
-    bool is_set_aside[GRANULES_MAX]; /* their kept items are in a file, or on their way to it */
-    struct aside_job *aside;         /* the sweep waits for it */
-    bool has_stopped;                /* nothing is swept any more, because all kept items are set aside */
+    bool is_set_aside[GRANULES_MAX];        /* their kept items are in a file, or on their way to it */
+    bool is_unkept_set_aside[GRANULES_MAX]; /* the same for their other unevictable items */
+    struct aside_job *aside;                /* the sweep waits for it */
+    bool has_stopped; /* nothing is swept any more, because all kept items are set aside */
     /* If this node has become the owner of more granules lately: how many it had before, and until when
      * keep-memory grows with them. Otherwise 0. */
     unsigned usual_share;

@@ -1,5 +1,5 @@
-/* handover_sweep.c - drops the items of granules that other nodes serve now. If a kept item may be the last
- * copy, it is written to a file first. Only the control thread runs this, until it has stopped. */
+/* handover_sweep.c - drops the items of granules that other nodes serve now. If an unevictable item may be
+ * the last copy, it is written to a file first. Only the control thread runs this, until it has stopped. */
 #include <string.h>
 
 #include "cluster/slot.h"
@@ -44,13 +44,26 @@ static bool must_set_aside(const struct server *server, unsigned g)
     return h->swept[g] && !h->is_set_aside[g] && h->losses[g] != r->losses[g];
 }
 
+/* A failover does not save unevictable items that are not kept, because the replica lacks them. */
+static bool must_set_unkept_aside(const struct server *server, unsigned g)
+{
+    const struct handover *h = server->handover;
+
+    return h->swept[g] && !h->is_set_aside[g] && !h->is_unkept_set_aside[g] &&
+           store_spares_unkept_keys(server->store);
+}
+
 static bool is_last_copy(const struct server *server, const struct scan_item *item, unsigned g)
 {
-    if (!must_set_aside(server, g) || has_late_flush(server->handover, g))
+    if (has_late_flush(server->handover, g))
         return false;
     if (server_db_is_hidden(server, item->db))
-        return server->notes != NULL && hidden_of(server)->owners[item->db] == HIDDEN_RETENTION;
-    return store_keeps(server->store, item->db, item->key);
+        return must_set_aside(server, g) && server->notes != NULL &&
+               hidden_of(server)->owners[item->db] == HIDDEN_RETENTION;
+    if (store_keeps(server->store, item->db, item->key))
+        return must_set_aside(server, g);
+    return must_set_unkept_aside(server, g) &&
+           store_is_unevictable(server->store, item->db, item->key, item->expires.ms != 0);
 }
 
 struct aside_keys handover_own_keys(const struct server *server)
@@ -75,8 +88,10 @@ static void set_swept_aside(struct server *server)
 
     keys.skips_guests = true;
     for (unsigned g = 0; g < h->granules; g++) {
-        keys.granules[g] = must_set_aside(server, g);
-        h->is_set_aside[g] |= keys.granules[g];
+        keys.skips_kept[g] = !must_set_aside(server, g);
+        keys.granules[g] = !keys.skips_kept[g] || must_set_unkept_aside(server, g);
+        h->is_set_aside[g] |= !keys.skips_kept[g];
+        h->is_unkept_set_aside[g] |= keys.granules[g];
     }
     h->aside = aside_begin(control_losses(server), &keys);
 }
@@ -89,7 +104,7 @@ void handover_set_unsaved_aside(struct server *server, const struct cluster_kept
     for (unsigned g = 0; atomic_load(&server->routes) != NULL && g < h->granules; g++) {
         h->swept[g] = (h->closed[g] && !has_late_flush(h, g)) ||
                       (h->leftovers[g] && saved->granule[g].items.number == 0);
-        some |= must_set_aside(server, g);
+        some |= must_set_aside(server, g) || must_set_unkept_aside(server, g);
     }
     if (some)
         set_swept_aside(server);
@@ -265,7 +280,7 @@ static bool forget_swept(struct handover *h)
             continue;
         opens |= h->closed[g];
         h->closed_len -= h->closed[g];
-        h->closed[g] = h->swept[g] = h->is_set_aside[g] = false;
+        h->closed[g] = h->swept[g] = h->is_set_aside[g] = h->is_unkept_set_aside[g] = false;
         if (has_late_flush(h, g)) { /* the next routes decide about the other items */
             flushes_forget(&h->late_flushes, g);
         } else {

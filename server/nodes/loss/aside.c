@@ -15,6 +15,7 @@
 #include "server/journal/core/journal_inside.h"
 #include "server/nodes/loss/losses_inside.h"
 #include "server/nodes/locations/joint_keys.h"
+#include "server/store/eviction/moved.h"
 
 enum {
     FRAME_BYTES = 256 * 1024,
@@ -43,8 +44,10 @@ static bool is_wanted(const struct aside_job *job, const struct store_edit *e)
 {
     const struct aside_keys *keys = &job->keys;
     struct slice name = key_slice(&e->key);
+    unsigned granule = loss_granule_of(name);
 
-    return keys->databases[e->key.db].is_included && keys->granules[loss_granule_of(name)] &&
+    return keys->databases[e->key.db].is_included && keys->granules[granule] &&
+           !(keys->skips_kept[granule] && store_keeps(e->store, e->key.db, name)) &&
            (e->expires.ms == 0 || is_before(after(e->now, keys->late), e->expires)) &&
            !(keys->skips_guests && joint_keys_has_item(job->losses->server->joint_keys, e->key.db, name));
 }
@@ -82,7 +85,7 @@ static bool step(struct aside_walk *w)
     size_t mark = out_mark(&w->records), pins = w->records.pins_len;
     uint64_t keys = w->keys;
 
-    w->cursor = store_walk_kept(w->local, w->cursor, clock_items(), visit, w);
+    w->cursor = store_walk_unevictable(w->local, w->cursor, clock_items(), visit, w);
     w->job->has_progressed = true;
     if (w->job->is_awaited)
         return w->cursor != 0;
@@ -167,7 +170,9 @@ static void report_without_file(struct losses *l, const struct aside_keys *keys,
 {
     log_failure(l, reason);
     for (unsigned g = 0; g < GRANULES_DEFAULT; g++) {
-        if (keys->granules[g])
+        if (keys->granules[g] && keys->skips_kept[g])
+            losses_add_failover(l, g);
+        else if (keys->granules[g])
             losses_add_granule(l, g);
     }
 }

@@ -1,4 +1,4 @@
-/* aside.h - writes the last copy of kept keys to a file before they are dropped.
+/* aside.h - writes the last copy of unevictable keys to a file before they are dropped.
  *
  * Rules:
  * 1. The file is a backup (journal/backup.h). Only `corral restore` reads it, because its keys may have been
@@ -45,6 +45,7 @@ static inline enum aside_kind aside_kind_of(const char *name)
 struct aside_keys {
     const char *kind; /* see aside_kind_name() */
     bool granules[GRANULES_DEFAULT];
+    bool skips_kept[GRANULES_DEFAULT]; /* a standby has the kept keys, so write only other unevictable ones */
     struct {
         bool is_included;
         uint8_t number; /* by which clients select it */

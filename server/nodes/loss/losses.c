@@ -94,6 +94,19 @@ void losses_add_granule(struct losses *l, unsigned granule)
     log_soon(l);
 }
 
+void losses_add_failover(struct losses *l, unsigned granule)
+{
+    LOCKED(&l->lock);
+
+    if (l->report.has_failed_over[granule])
+        return;
+    l->slots += SLOTS_PER_GRANULE;
+    l->unlogged_failover_slots += SLOTS_PER_GRANULE;
+    l->report.failovers++;
+    l->report.has_failed_over[granule] = true;
+    log_soon(l);
+}
+
 void losses_note_granule(struct losses *l, unsigned granule)
 {
     LOCKED(&l->lock);
@@ -154,10 +167,17 @@ void losses_log(struct losses *l)
         log_event(LOG_LEVEL_WARNING, "kept_slots_lost",
                   "slots=%llu percent=%.1f: these slots go on without their kept keys. See corral status",
                   (unsigned long long)l->unlogged_slots, 100.0 * (double)l->unlogged_slots / SLOTS);
+    if (l->unlogged_failover_slots > 0)
+        log_event(
+            LOG_LEVEL_WARNING, "kept_slots_lost",
+            "slots=%llu percent=%.1f: these slots go on with the keys that keep names, but may lack others "
+            "that maxmemory-policy does not evict. See corral status",
+            (unsigned long long)l->unlogged_failover_slots,
+            100.0 * (double)l->unlogged_failover_slots / SLOTS);
     if (l->unlogged_keys > 0)
         log_event(LOG_LEVEL_WARNING, "kept_keys_lost", "kept_lost=%llu: they did not reach this node",
                   (unsigned long long)l->unlogged_keys);
-    l->unlogged_keys = l->unlogged_slots = 0;
+    l->unlogged_keys = l->unlogged_slots = l->unlogged_failover_slots = 0;
     l->log_at_ms = 0;
 }
 
@@ -170,7 +190,7 @@ bool losses_concern(struct losses *l, struct slice name)
 
 static bool is_reported(const struct loss_report *r)
 {
-    return r->keys + r->granules + r->files > 0;
+    return r->keys + r->granules + r->failovers + r->files > 0;
 }
 
 struct loss_stats losses_stats(struct losses *l)
@@ -197,6 +217,11 @@ bool losses_advice(struct losses *l, unsigned line, char text[LOSS_ADVICE_MAX])
         snprintf(text, LOSS_ADVICE_MAX,
                  "The kept keys of %.1f%% of the slots were lost. Node %s took these slots without them",
                  100.0 * r->granules / GRANULES_DEFAULT, l->node);
+    else if (r->failovers > 0 && line-- == 0)
+        snprintf(text, LOSS_ADVICE_MAX,
+                 "Node %s took %.1f%% of the slots from a replica. Keys that maxmemory-policy does not evict "
+                 "may be lost, unless the option keep names them",
+                 l->node, 100.0 * r->failovers / GRANULES_DEFAULT);
     else if (r->keys > 0 && line-- == 0)
         snprintf(text, LOSS_ADVICE_MAX, "%llu kept keys were lost at %s, and %llu were set aside in files",
                  (unsigned long long)r->keys, l->node, (unsigned long long)r->keys_set_aside);

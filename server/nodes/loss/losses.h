@@ -26,7 +26,9 @@ void losses_free(struct losses **losses);
 
 /* This node serves a granule without the keys that it had before. */
 void losses_add_granule(struct losses *losses, unsigned granule);
-/* Another node does so, and reports it. This one only needs it for CORRAL WHY. */
+/* It serves a granule with the keys of a replica, which lacks some unevictable ones. */
+void losses_add_failover(struct losses *losses, unsigned granule);
+/* Another node serves a granule without its keys, and reports it. This one only needs it for CORRAL WHY. */
 void losses_note_granule(struct losses *losses, unsigned granule);
 /* A single item was lost on its way. Does nothing if it is evictable, or if `losses` is NULL. */
 void losses_add_item(struct losses *losses, unsigned db, struct slice name, bool expires);

@@ -25,10 +25,11 @@ struct aside_job {
 /* What has happened since an operator last cleared the report. */
 struct loss_report {
     uint64_t keys, keys_set_aside;
-    unsigned files, granules;
+    unsigned files, granules, failovers;
     bool has_file[ASIDE_KINDS];
-    bool is_counted[GRANULES_DEFAULT];   /* in `granules` */
-    bool is_concerned[GRANULES_DEFAULT]; /* also if another node reports it */
+    bool is_counted[GRANULES_DEFAULT];      /* in `granules` */
+    bool has_failed_over[GRANULES_DEFAULT]; /* counted in `failovers` */
+    bool is_concerned[GRANULES_DEFAULT];    /* also if another node reports it */
 };
 
 struct losses {
@@ -45,7 +46,7 @@ struct losses {
     pthread_mutex_t lock; /* for the rest */
     struct loss_report report;
     uint64_t keys, slots, keys_set_aside;
-    uint64_t unlogged_keys, unlogged_slots;
+    uint64_t unlogged_keys, unlogged_slots, unlogged_failover_slots;
     int64_t log_at_ms; /* 0: there is nothing to log */
 };
 

@@ -2,6 +2,7 @@
 
 #include "server/store/dropped.h"
 #include "server/store/edit_inside.h"
+#include "server/store/eviction/moved.h"
 
 enum { SHARD_BITS = 64 }; /* of keep_changes.open_shards */
 
@@ -223,6 +224,7 @@ struct kept_walk {
     void (*visit)(void *arg, struct store_edit *edit);
     void *arg;
     size_t bytes;
+    bool visits_unevictable; /* also those outside QUEUE_KEPT */
 };
 
 static void prefetch_kept(void *arg, slot_id id)
@@ -239,18 +241,29 @@ static bool is_hidden(const struct shard *s, const struct found *f)
     return shard_hides(s) && dropped_has(s, f->place.id, f->item, &f->shape);
 }
 
+static bool is_unevictable(const struct shard *s, const struct found *f)
+{
+    struct slice name = {f->item + f->shape.key_at, f->shape.key_len};
+    unsigned db = item_db(&f->shape);
+
+    return db < s->keep.total->hidden_from &&
+           store_is_unevictable(s->store, db, name, item_has_expiry(&f->shape));
+}
+
 static void visit_slot(void *arg, slot_id id)
 {
     struct kept_walk *walk = arg;
     struct shard *s = walk->shard;
     struct found f = {.ref = index_ref(&s->index, id), .place.id = id};
+    bool is_kept = shard_is_kept(s, f.ref);
     struct store_edit e;
 
-    if (!shard_is_kept(s, f.ref))
+    if (!is_kept && !walk->visits_unevictable)
         return;
     f.item = segment_item(&s->log, f.ref);
     item_read(f.item, &f.shape);
-    if (!is_reported(s, &f) || is_hidden(s, &f))
+    if (!(is_kept || is_unevictable(s, &f)) || !state_exists((uint8_t)(f.shape.meta & ITEM_META_STATE)) ||
+        is_hidden(s, &f))
         return;
     view(walk->local, s, &f, walk->now, &e);
     walk->visit(walk->arg, &e);
@@ -258,25 +271,39 @@ static void visit_slot(void *arg, slot_id id)
 }
 
 /* A cursor is the number of a shard, and a position in the order of a scan. */
-uint64_t store_walk_kept(struct store_local *local, uint64_t cursor, instant now,
-                         void (*visit)(void *arg, struct store_edit *edit), void *arg)
+static uint64_t walk_some(struct kept_walk *walk, uint64_t cursor)
 {
     enum { BUCKETS = 16, BYTES = 64 * 1024 };
-    struct store *store = local->store;
+    struct store *store = walk->local->store;
     uint32_t number = (uint32_t)(cursor >> 32), at = (uint32_t)cursor, buckets = 0;
-    struct shard *s = &store->shards[number];
-    struct kept_walk walk = {.local = local, .shard = s, .now = now, .visit = visit, .arg = arg};
+    struct shard *s = walk->shard = &store->shards[number];
     LOCKED(&s->lock);
 
+    walk->visits_unevictable &= s->scope != EVICT_ALLKEYS || s->keep.moves;
     do {
         struct stretch bucket = index_stretch_at(&s->index, at);
 
-        at = s->log.queues[QUEUE_KEPT].oldest != 0 ? bucket.last + 1 : 0;
+        at = s->log.queues[QUEUE_KEPT].oldest != 0 || walk->visits_unevictable ? bucket.last + 1 : 0;
         index_visit(&s->index, index_stretch_at(&s->index, at).bucket, prefetch_kept, s);
-        index_visit(&s->index, bucket.bucket, visit_slot, &walk);
-    } while (at != 0 && ++buckets < BUCKETS && walk.bytes < BYTES);
+        index_visit(&s->index, bucket.bucket, visit_slot, walk);
+    } while (at != 0 && ++buckets < BUCKETS && walk->bytes < BYTES);
     number += at == 0;
     return number < store->shards_len ? (uint64_t)number << 32 | at : 0;
+}
+
+uint64_t store_walk_kept(struct store_local *local, uint64_t cursor, instant now,
+                         void (*visit)(void *arg, struct store_edit *edit), void *arg)
+{
+    return walk_some(&(struct kept_walk){.local = local, .now = now, .visit = visit, .arg = arg}, cursor);
+}
+
+uint64_t store_walk_unevictable(struct store_local *local, uint64_t cursor, instant now,
+                                void (*visit)(void *arg, struct store_edit *edit), void *arg)
+{
+    struct kept_walk walk = {
+        .local = local, .now = now, .visit = visit, .arg = arg, .visits_unevictable = true};
+
+    return walk_some(&walk, cursor);
 }
 
 void store_visit_kept(struct store_local *local, const struct key *key, instant now,

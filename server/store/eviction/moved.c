@@ -2,6 +2,7 @@
 
 #include "server/store/edit_inside.h"
 #include "server/store/eviction/overdraft.h"
+#include "server/store/eviction/keep_all.h"
 
 uint8_t store_edit_rank(struct store_edit *e)
 {
@@ -25,6 +26,12 @@ bool store_spares_keys(const struct store *store)
 {
     return atomic_load_explicit(&store->scope, memory_order_relaxed) != EVICT_ALLKEYS ||
            store_has_keep_rules(store);
+}
+
+bool store_spares_unkept_keys(const struct store *store)
+{
+    return atomic_load_explicit(&store->scope, memory_order_relaxed) != EVICT_ALLKEYS &&
+           !store_keeps_all(store);
 }
 
 bool store_has_both_kinds(const struct store *store)

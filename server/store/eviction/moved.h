@@ -28,6 +28,8 @@ static inline bool store_may_be_unevictable(const struct store *store, unsigned 
 }
 /* Returns true if this holds for some key of a client, whether it exists or not. */
 bool store_spares_keys(const struct store *store);
+/* Returns true if the policy spares keys that are not kept, and so have no valid replica. */
+bool store_spares_unkept_keys(const struct store *store);
 /* Returns true if the store may have unevictable items beside others. */
 bool store_has_both_kinds(const struct store *store);
 /* Returns how many more bytes of unevictable items fit if all other items are evicted, and if the store may
@@ -35,6 +37,10 @@ bool store_has_both_kinds(const struct store *store);
 uint64_t store_room_for_unevictable(struct store *store, uint64_t beyond);
 /* Returns true if they fill keep-memory or the whole store. The caller must have no open edit. */
 bool store_is_full_of_unevictable(struct store *store);
+
+/* Like store_walk_kept(), but also visits the other unevictable items of clients. */
+uint64_t store_walk_unevictable(struct store_local *local, uint64_t cursor, instant now,
+                                void (*visit)(void *arg, struct store_edit *edit), void *arg);
 
 /* Notes for CORRAL WHY that the item of this key was lost on its way to this node. */
 void store_note_lost_key(struct store *store, const struct key *key, instant now);

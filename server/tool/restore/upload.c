@@ -38,6 +38,18 @@ struct database {
     struct out target; /* see target_of() */
 };
 
+static enum evict_scope ask_scope(struct upload *u)
+{
+    redisReply *reply = side_ask(&u->side, 3, (const char *[]){"CONFIG", "GET", "maxmemory-policy"});
+    const char *policy = reply != NULL && reply->elements == 2 ? reply->element[1]->str : "";
+    enum evict_scope scope = strcmp(policy, "noeviction") == 0                        ? EVICT_NOTHING
+                             : strncmp(policy, "volatile-", strlen("volatile-")) == 0 ? EVICT_VOLATILE
+                                                                                      : EVICT_ALLKEYS;
+
+    freeReplyObject(reply);
+    return scope;
+}
+
 void upload_connect(struct upload *u, const struct node *node)
 {
     redisReply *reply;
@@ -49,6 +61,7 @@ void upload_connect(struct upload *u, const struct node *node)
     if (reply != NULL && reply->elements == 2 && store_keep_ok(slice_of(reply->element[1]->str)))
         u->keep = strdup(reply->element[1]->str);
     freeReplyObject(reply);
+    u->scope = ask_scope(u);
 }
 
 void upload_close(struct upload *u)
@@ -256,6 +269,15 @@ static bool read_item(struct exec *x, const struct key *key, uint8_t *tags, stru
     return exists;
 }
 
+/* A node also reports noeviction if the option keep names database 0. */
+static bool may_be_evicted(const struct upload *u, const struct store *store, unsigned db, struct slice name,
+                           bool expires)
+{
+    if ((u->scope == EVICT_NOTHING && !store_keeps_db(store, 0)) || (u->scope == EVICT_VOLATILE && !expires))
+        return false;
+    return !store_keeps(store, db, name);
+}
+
 static void send_key(struct database *d, struct slice name, bool is_first_try)
 {
     struct exec *x = replay_exec(d->batch, d->number);
@@ -269,7 +291,7 @@ static void send_key(struct database *d, struct slice name, bool is_first_try)
         !read_item(x, &key, tags, &item, &bytes))
         return;
     if (is_first_try && u->keep != NULL && !u->lacks_db[d->number])
-        u->unkept += !store_keeps(x->store, d->number, name);
+        u->unkept += may_be_evicted(u, x->store, d->number, name, item.left_ms != 0);
     if (u->only_counts) {
         u->keys++;
     } else if (u->lacks_db[d->number]) {

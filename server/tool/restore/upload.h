@@ -8,10 +8,11 @@
 struct upload {
     struct side side;
     bool replaces;
-    const char *match;  /* a pattern as in KEYS. NULL: all keys, and the libraries */
-    const char *suffix; /* for keys whose names are taken. NULL: they are skipped */
-    bool only_counts;   /* there is no node */
-    char *keep;         /* the node's option. NULL: it is not known */
+    const char *match;      /* a pattern as in KEYS. NULL: all keys, and the libraries */
+    const char *suffix;     /* for keys whose names are taken. NULL: they are skipped */
+    bool only_counts;       /* there is no node */
+    char *keep;             /* the node's option. NULL: it is not known */
+    enum evict_scope scope; /* of its policy */
     bool lacks_db[STORE_DATABASES_MAX];
     unsigned failed_waits;    /* for memory at the node */
     uint64_t keys, libraries; /* that were stored */
