@@ -6,9 +6,10 @@ load follow/program
 @test "keys and tags are deleted when their rows change" {
     start_node
     sql "INSERT INTO products VALUES (1, 3, 'tea'), (2, 3, 'milk'), (3, 4, 'oil')"
-    follow
+    follow_and_settle
     fill()
     {
+        settle
         cli MSET product:1 a product:2 a product:3 a product:17 a other:1 a
         for i in 3 4 5; do is OK cli SET "page:$i" a TAGS "category-$i"; done
     }
@@ -96,7 +97,7 @@ load follow/program
 # bats test_tags=extended
 @test "keys are deleted only after COMMIT, also if the transaction is long or large" {
     start_node
-    follow
+    follow_and_settle
     coproc psql -qAtX -h 127.0.0.1 -p "$POSTGRES_PORT" -U postgres shop 2>&1 3>&-
     transaction() # COMMAND...: executes these commands in the open transaction
     {
@@ -118,6 +119,7 @@ load follow/program
     transaction "SAVEPOINT part" "INSERT INTO products SELECT i, i, repeat('x', 1000) FROM generate_series(6000, 9999) i" \
         "ROLLBACK TO part" "COMMIT"
     eventually lacks product:1
+    settle
 
     is OK cli SET product:1 a
     transaction "BEGIN" "UPDATE products SET name = repeat('y', 1000)" "ROLLBACK"

@@ -8,6 +8,7 @@
 
 enum {
     NAMES_MAX = 10000,     /* of a set */
+    REPEATS_MAX = 200000,  /* keys that wait for their second delete. They arrive in bursts */
     KEYS_AT_ONCE = 1000,   /* requests without a reply */
     GROUPS_AT_ONCE = 100,  /* tags or prefixes in a request */
     TAGS_A_SECOND = 500,   /* a node remembers 4,096 groups for 6 s */
@@ -20,7 +21,8 @@ enum kind { KEY = 'k', TAG = 't', PREFIX = 'p' };
 
 struct name {
     UT_hash_handle hh;
-    struct name *next; /* if it was sent */
+    struct name *next; /* if it was sent, or is in a struct commit */
+    bool is_repeat;    /* it waits only for its second delete */
     bool ends_request; /* the request has no more names */
     const struct name_form *form;
     uint64_t mark; /* the number of deletes_mark() calls before its first change. 0: not counted yet */
@@ -39,10 +41,22 @@ struct queue {
 };
 
 static struct queue keys = {.sent_end = &keys.sent}, groups = {.sent_end = &groups.sent};
+static struct name *repeated_keys; /* they are sent when no other key waits */
 static uint64_t marks = 1;
 static size_t left[2];          /* names from before the last mark that are not deleted yet, and later ones */
 static char refusal[VALUE_MAX]; /* the last error of a node; "" if the last request has succeeded */
 static bool held;
+
+/* A transaction that is committed, but perhaps not visible yet. */
+struct commit {
+    struct commit *next;
+    uint32_t xid;
+    int64_t read_ms;
+    struct name *names; /* a list */
+};
+
+static struct commit *invisible, **invisible_end = &invisible;
+static size_t invisible_names;
 
 /* ---- sets ---- */
 
@@ -92,6 +106,7 @@ static void put(struct name **set, struct name *n)
         return;
     }
     before->lsn = n->lsn > before->lsn ? n->lsn : before->lsn;
+    before->is_repeat &= n->is_repeat;
     if (n->mark < before->mark) {
         count(before, -1);
         before->mark = n->mark;
@@ -199,13 +214,88 @@ void deletes_begin(struct name **set, uint64_t lsn)
         shorten(&groups.waiting, &groups.waiting);
 }
 
+/* ---- transactions that may be invisible ---- */
+
+static struct slice text_of(const struct name *n)
+{
+    return (struct slice){(const uint8_t *)n->id + 1, n->len - 1};
+}
+
+void deletes_commit(struct name **set, uint64_t lsn, uint32_t xid)
+{
+    const struct name like = {.mark = marks, .lsn = lsn};
+    struct name *n, *next, **end;
+    struct commit *c;
+
+    if (*set == NULL)
+        return;
+    if ((c = malloc(sizeof *c)) == NULL)
+        out_of_memory();
+    *c = (struct commit){.xid = xid, .read_ms = clock_steady().ms};
+    *invisible_end = c;
+    invisible_end = &c->next;
+    end = &c->names;
+    HASH_ITER(hh, *set, n, next)
+    {
+        *end = new_name((enum kind)n->id[0], text_of(n), n->form, &like);
+        end = &(*end)->next;
+        invisible_names++;
+        if (n->id[0] == PREFIX) {
+            HASH_DEL(*set, n);
+            drop(n);
+        }
+    }
+    deletes_begin(set, lsn);
+}
+
+static void repeat(struct name *n)
+{
+    n->is_repeat = true;
+    if (n->id[0] != KEY)
+        put(&groups.waiting, n);
+    else /* if its first delete still waits, one is enough */
+        put(find(keys.waiting, KEY, text_of(n)) != NULL ? &keys.waiting : &repeated_keys, n);
+}
+
+void deletes_repeat(bool (*is_visible)(const void *arg, uint32_t xid), const void *arg)
+{
+    struct commit *c;
+
+    for (invisible_end = &invisible; (c = *invisible_end) != NULL;) {
+        if (!is_visible(arg, c->xid)) {
+            invisible_end = &c->next;
+            continue;
+        }
+        for (struct name *n; (n = c->names) != NULL; invisible_names--) {
+            c->names = n->next;
+            repeat(n);
+        }
+        *invisible_end = c->next;
+        free(c);
+    }
+    if (HASH_COUNT(repeated_keys) > REPEATS_MAX)
+        shorten(&repeated_keys, &groups.waiting);
+    if (HASH_COUNT(groups.waiting) > NAMES_MAX)
+        shorten(&groups.waiting, &groups.waiting);
+}
+
+size_t deletes_invisible(void)
+{
+    return invisible_names;
+}
+
+int64_t deletes_invisible_ms(void)
+{
+    return invisible != NULL ? clock_steady().ms - invisible->read_ms : 0;
+}
+
 /* ---- sending ---- */
 
-static void note_sent(struct queue *q, struct name *n)
+static void note_sent(struct queue *q, struct name **set, struct name *n)
 {
     if (q->sent == NULL)
         q->heard_ms = clock_steady().ms;
-    HASH_DEL(q->waiting, n);
+    HASH_DEL(*set, n);
     n->next = NULL;
     n->ends_request = false;
     *q->sent_end = n;
@@ -234,20 +324,31 @@ static void settle(struct queue *q, bool deleted)
 
 static void send_keys(struct wire *wire)
 {
-    while (keys.waiting != NULL && keys.sent_len < KEYS_AT_ONCE) {
-        struct name *n = keys.waiting;
+    while ((keys.waiting != NULL || repeated_keys != NULL) && keys.sent_len < KEYS_AT_ONCE) {
+        struct name **set = keys.waiting != NULL ? &keys.waiting : &repeated_keys, *n = *set;
 
         wire_send(wire, 2, (const char *[]){"DEL", n->id + 1}, (const size_t[]){3, n->len - 1});
-        note_sent(&keys, n);
+        note_sent(&keys, set, n);
         n->ends_request = true;
     }
+}
+
+/* `sent` has the first and the second deletes of this second. A second delete usually finds its tag's entry
+ * at the nodes, so these have their own limit. It is higher, because they arrive in bursts. */
+static bool has_too_many_tags(const unsigned sent[2])
+{
+    unsigned tags[2] = {sent[0], sent[1]};
+
+    for (const struct name *n = groups.waiting; n != NULL; n = n->hh.next)
+        tags[n->is_repeat]++;
+    return tags[0] > TAGS_A_SECOND || tags[1] > 2 * TAGS_A_SECOND;
 }
 
 /* Sends all tags, or all prefixes, in one request, because a cluster has to agree on each request. */
 static void send_groups(struct wire *wire, int64_t now_ms)
 {
     static int64_t second;
-    static unsigned tags;
+    static unsigned tags[2];
     const char *words[2 + GROUPS_AT_ONCE] = {"INVALIDATE"};
     size_t lens[2 + GROUPS_AT_ONCE] = {10};
     struct name *n, *next, *last = NULL;
@@ -258,9 +359,9 @@ static void send_groups(struct wire *wire, int64_t now_ms)
         return;
     if (now_ms / 1000 != second) {
         second = now_ms / 1000;
-        tags = 0;
+        tags[0] = tags[1] = 0;
     }
-    if (tags + HASH_COUNT(groups.waiting) > TAGS_A_SECOND)
+    if (has_too_many_tags(tags))
         shorten(&groups.waiting, &groups.waiting);
     kind = groups.waiting->id[0];
     words[1] = kind == TAG ? "TAG" : "PREFIX";
@@ -271,13 +372,12 @@ static void send_groups(struct wire *wire, int64_t now_ms)
             continue;
         words[len] = n->id + 1;
         lens[len++] = n->len - 1;
-        note_sent(&groups, last = n);
+        tags[n->is_repeat] += kind == TAG;
+        note_sent(&groups, &groups.waiting, last = n);
     }
     last->ends_request = true;
     wire_send(wire, len, words, lens);
-    if (kind == TAG)
-        tags += (unsigned)len - 2;
-    else
+    if (kind == PREFIX)
         groups.pause_ms = now_ms + PREFIX_PAUSE_MS;
 }
 
@@ -341,6 +441,7 @@ static void forget(struct name **set, uint64_t until)
 void deletes_forget(uint64_t until)
 {
     forget(&keys.waiting, until);
+    forget(&repeated_keys, until);
     forget(&groups.waiting, until);
 }
 

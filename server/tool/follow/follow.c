@@ -12,9 +12,9 @@
 #include "server/base/escape.h"
 #include "server/base/process/secret_file.h"
 #include "server/groups/age_limits.h"
-#include "server/tool/follow/deletes.h"
 #include "server/tool/follow/all_nodes.h"
 #include "server/tool/follow/rounds.h"
+#include "server/tool/follow/visibility.h"
 
 enum { RULES_MAX = 200, RETRY_MS = 500, TURN_MS = 20, TROUBLE_MS = 1000 };
 
@@ -56,8 +56,9 @@ static void say_well(const char *database)
 
 /* ---- the loop ---- */
 
-static int queries = -1; /* the socket of the connection for queries */
-static PGconn *opens;    /* the same connection, while the one that reads the log is opened */
+static int queries = -1;   /* the socket of the connection for queries */
+static int snapshots = -1; /* that of visibility.h */
+static PGconn *opens;      /* the same connection, while the one that reads the log is opened */
 static int64_t opens_since_ms;
 
 static void look_for_delay(void)
@@ -75,11 +76,12 @@ static void look_for_delay(void)
 /* Does all work with the nodes, and waits until the socket is ready, or for a moment. */
 static void turn(int fd, short events)
 {
-    struct pollfd fds[2 + NODES_POLLED] = {{.fd = fd, .events = events}, {.fd = queries, .events = POLLIN}};
+    struct pollfd fds[3 + NODES_POLLED] = {
+        {.fd = fd, .events = events}, {.fd = queries, .events = POLLIN}, {.fd = snapshots, .events = POLLIN}};
 
     nodes_turn();
     look_for_delay();
-    poll(fds, 2 + nodes_polled(fds + 2), TURN_MS);
+    poll(fds, 3 + nodes_polled(fds + 3), TURN_MS);
 }
 
 /* Says when something does not work for a while, and when this ends. */
@@ -88,6 +90,8 @@ static void look_for_trouble(const struct rounds *rounds, const char *database)
     static int64_t since_ms;
     const char *why = rounds_trouble(rounds);
 
+    if (why == NULL)
+        why = visibility_trouble();
     if (why == NULL)
         why = nodes_trouble();
     if (why == NULL)
@@ -103,26 +107,17 @@ static void look_for_trouble(const struct rounds *rounds, const char *database)
     }
 }
 
-/* Nobody knows what has changed before, so all keys that belong to rows are dropped. With a limit, the nodes
- * do this themselves, if no other command has read the changes. */
-static void drop_all(void)
-{
-    struct name *names = NULL;
-
-    for (size_t i = 0; i < followed.len; i++)
-        names_add_table(&names, &rules[i]);
-    deletes_begin(&names, 0);
-}
-
 /* Reads changes until a connection breaks. Returns false if the command must not begin. */
-static bool read_changes(struct rounds *rounds, struct row_changes *changes, const char *database,
-                         struct postgres_error *e)
+static bool read_changes(struct rounds *rounds, struct row_changes *changes, struct visibility *visibility,
+                         const char *database, struct postgres_error *e)
 {
     enum changes_turn result;
 
     rounds_begin(rounds, changes);
-    if (limit.max_age_ms == 0)
-        drop_all();
+    /* Nobody knows what has changed before, so all keys that belong to rows are dropped. With a limit, the
+     * nodes do this themselves, if no other command has read the changes. */
+    if (limit.max_age_ms == 0 && !visibility_drop_all(visibility, e))
+        return true;
     if (began)
         say_well(database);
     while ((result = row_changes_turn(changes, e)) != CHANGES_LOST && rounds_turn(rounds, changes, e)) {
@@ -133,9 +128,10 @@ static bool read_changes(struct rounds *rounds, struct row_changes *changes, con
         if (!began && rounds_have_begun(rounds))
             say_well(database);
         look_for_trouble(rounds, database);
-        if (result == CHANGES_MORE)
-            nodes_turn();
-        else
+        nodes_turn(); /* the deletes must not wait for the query below */
+        if (!visibility_turn(visibility, changes, e))
+            break;
+        if (result != CHANGES_MORE)
             turn(row_changes_socket(changes), POLLIN);
     }
     return true;
@@ -147,7 +143,7 @@ static struct row_changes *open_changes(PGconn *conn, struct postgres_error *e)
 
     opens = conn;
     opens_since_ms = clock_steady().ms;
-    changes = row_changes_open(&followed, slot, e);
+    changes = row_changes_open(conn, &followed, slot, e);
     opens = NULL;
     return changes;
 }
@@ -162,12 +158,13 @@ static char *find_mistakes(PGconn *conn, struct rounds **rounds, struct postgres
     return checks_fail(conn, &followed, e); /* so that nothing can have changed before rounds_open() */
 }
 
-/* Uses a connection for queries, and opens the one that reads the log. Returns false if the user must change
+/* Uses a connection for queries, and opens the other two. Returns false if the user must change
  * something. */
 static bool follow_with(PGconn *conn)
 {
     struct postgres_error e;
     struct row_changes *changes = NULL;
+    struct visibility *visibility = NULL;
     struct rounds *rounds = NULL;
     char text[POSTGRES_ERROR_MAX], *mistakes = find_mistakes(conn, &rounds, &e);
     bool hopeless = false;
@@ -177,14 +174,18 @@ static bool follow_with(PGconn *conn)
         hopeless = e.text[0] == '\0';
     } else if (rounds == NULL) {
         say_trouble(e.text);
-    } else if ((changes = open_changes(conn, &e)) == NULL) {
+    } else if ((changes = open_changes(conn, &e)) == NULL ||
+               (visibility = visibility_open(conn, &followed, &e)) == NULL) {
         hopeless = checks_explain(conn, &e, text);
         say_trouble(text);
     } else {
-        hopeless = !read_changes(rounds, changes, pq.db(conn), &e);
+        snapshots = visibility_socket(visibility);
+        hopeless = !read_changes(rounds, changes, visibility, pq.db(conn), &e);
+        snapshots = -1;
         say_trouble(e.text);
     }
     free(mistakes);
+    visibility_close(&visibility);
     row_changes_close(&changes);
     rounds_close(&rounds);
     return !hopeless;
@@ -193,7 +194,7 @@ static bool follow_with(PGconn *conn)
 static bool follow(void)
 {
     struct postgres_error e;
-    PGconn *conn = postgres_connect(followed.url, false, &e);
+    PGconn *conn = postgres_connect(followed.url, &e);
     char text[POSTGRES_ERROR_MAX];
     bool hopeless;
 

@@ -4,10 +4,12 @@
 #include <errno.h>
 #include <poll.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "server/base/clock.h"
 #include "server/base/process/library.h"
+#include "server/tool/follow/hosts.h"
 
 enum { CONNECT_MS = 10 * 1000, DIAG_SQLSTATE = 'C', DIAG_MESSAGE = 'M' };
 
@@ -85,12 +87,6 @@ static bool is_down(PGconn *conn)
     return refused;
 }
 
-static void fail_to_connect(struct postgres_error *e, PGconn *conn)
-{
-    fail(e, conn);
-    e->is_down = conn != NULL && is_down(conn);
-}
-
 static void say_nothing(void *arg, const char *message)
 {
     (void)arg;
@@ -99,72 +95,157 @@ static void say_nothing(void *arg, const char *message)
 
 /* ---- connecting ---- */
 
-static bool finish_connecting(PGconn *conn, struct postgres_error *e)
+const char *postgres_option(const PQconninfoOption *options, const char *keyword)
 {
-    int64_t until_ms = clock_steady().ms + CONNECT_MS;
+    while (options != NULL && options->keyword != NULL && strcmp(options->keyword, keyword) != 0)
+        options++;
+    return options != NULL && options->val != NULL ? options->val : "";
+}
+
+/* With connect_timeout=0, libpq would wait forever, and never try the next server. */
+static int64_t connect_timeout_ms(PGconn *conn)
+{
+    PQconninfoOption *options = pq.conninfo(conn);
+    int64_t seconds = atoi(postgres_option(options, "connect_timeout"));
+
+    pq.conninfoFree(options);
+    return seconds > 0 ? 1000 * seconds : CONNECT_MS;
+}
+
+enum attempt { CONNECTED, FAILED, TIMED_OUT };
+
+/* libpq goes on to the next address if one refuses, or is a standby. Then the time begins again. */
+static enum attempt finish_connecting(PGconn *conn)
+{
+    int64_t timeout_ms = connect_timeout_ms(conn), since_ms = 0;
     int step = PGRES_POLLING_READING + 1; /* first, the socket must become writable */
+    struct host tried = {.port = ""};
 
     while (pq.status(conn) != CONNECTION_BAD && step != PGRES_POLLING_OK && step != PGRES_POLLING_FAILED) {
         int fd = pq.socket(conn);
         short events = step == PGRES_POLLING_READING ? POLLIN : POLLOUT;
+        struct host host = host_in_use(conn);
 
-        if (clock_steady().ms > until_ms) {
-            snprintf(e->text, sizeof e->text, "%s does not answer", pq.host(conn));
-            return false;
+        if (!host_equals(&host, &tried)) {
+            tried = host;
+            since_ms = clock_steady().ms;
         }
+        if (clock_steady().ms - since_ms > timeout_ms)
+            return TIMED_OUT;
         postgres_wait(fd, events);
         if (poll(&(struct pollfd){.fd = fd, .events = events}, 1, 0) > 0)
             step = pq.connectPoll(conn);
     }
-    if (step == PGRES_POLLING_OK)
-        return true;
-    fail_to_connect(e, conn);
-    return false;
+    return step == PGRES_POLLING_OK ? CONNECTED : FAILED;
+}
+
+enum purpose { FOR_QUERIES, FOR_LOG, FOR_PROBE };
+
+/* The values of host, hostaddr and port. Empty ones leave those of the URL. */
+struct host_lists {
+    char names[HOSTS_MAX * HOST_WORD_MAX], ips[HOSTS_MAX * HOST_WORD_MAX], ports[HOSTS_MAX * HOST_WORD_MAX];
+};
+
+static void write_lists(const struct hosts *hosts, struct host_lists *lists)
+{
+    char *names = lists->names, *ips = lists->ips, *ports = lists->ports;
+
+    *names = *ips = *ports = '\0';
+    for (unsigned i = 0; i < hosts->len; i++) {
+        const char *comma = i > 0 ? "," : "";
+
+        names = stpcpy(stpcpy(names, comma), hosts->all[i].name);
+        ips = stpcpy(stpcpy(ips, comma), hosts->all[i].ip);
+        ports = stpcpy(stpcpy(ports, comma), hosts->all[i].port);
+    }
 }
 
 /* Later parameters replace earlier ones, and empty ones do not count. The URL is expanded at its place. */
-static PGconn *connect_with(const char *const *names, const char *const *values, struct postgres_error *e)
+static PGconn *begin_connecting(const char *url, const struct hosts *hosts, enum purpose purpose)
 {
-    PGconn *conn = pq.connectStartParams(names, values, 1);
+    static const char *const names[] = {"fallback_application_name",
+                                        "client_encoding",
+                                        "tcp_user_timeout",
+                                        "dbname",
+                                        "host",
+                                        "hostaddr",
+                                        "port",
+                                        "replication",
+                                        "target_session_attrs",
+                                        NULL};
+    struct host_lists lists;
+    const char *values[] = {purpose == FOR_PROBE ? "corral follow probe" : "corral follow",
+                            "UTF8",
+                            "10000",
+                            url,
+                            lists.names,
+                            lists.ips,
+                            lists.ports,
+                            purpose == FOR_LOG ? "database" : "",
+                            purpose == FOR_PROBE ? "any" : "",
+                            NULL};
+    PGconn *conn;
 
-    *e = (struct postgres_error){.state = ""};
-    if (conn == NULL || pq.status(conn) == CONNECTION_BAD) {
-        fail_to_connect(e, conn);
-        goto failed;
+    write_lists(hosts, &lists);
+    if ((conn = pq.connectStartParams(names, values, 1)) != NULL) {
+        pq.setErrorVerbosity(conn, PQERRORS_VERBOSE);
+        pq.setNoticeProcessor(conn, say_nothing, NULL);
     }
-    pq.setErrorVerbosity(conn, PQERRORS_VERBOSE);
-    pq.setNoticeProcessor(conn, say_nothing, NULL);
-    if (!finish_connecting(conn, e))
-        goto failed;
-    pq.setErrorVerbosity(conn, PQERRORS_DEFAULT);
     return conn;
-failed:
-    if (conn != NULL)
-        pq.finish(conn);
+}
+
+/* Without blocking, libpq has no timeout, and cannot be told to give up one address. So after a timeout, this
+ * begins again without that address. Empty `hosts` stand for those of the URL. */
+static PGconn *connect_with(const char *url, struct hosts *hosts, enum purpose purpose,
+                            struct postgres_error *e)
+{
+    struct host silent = {.port = ""};
+
+    for (unsigned timeouts = 0; timeouts < HOSTS_MAX; timeouts++) {
+        PGconn *conn = begin_connecting(url, hosts, purpose);
+        enum attempt attempt = conn != NULL ? finish_connecting(conn) : FAILED;
+
+        *e = (struct postgres_error){.state = ""};
+        if (attempt == CONNECTED) {
+            pq.setErrorVerbosity(conn, PQERRORS_DEFAULT);
+            return conn;
+        }
+        if (attempt == FAILED) {
+            fail(e, conn);
+            e->is_down = timeouts == 0 && conn != NULL && is_down(conn);
+        } else {
+            silent = host_in_use(conn);
+            hosts_read(conn, hosts);
+            hosts_remove(hosts, &silent);
+        }
+        if (conn != NULL)
+            pq.finish(conn);
+        if (attempt == FAILED || hosts->len == 0)
+            break;
+    }
+    if (silent.port[0] != '\0' && e->state[0] == '\0') {
+        const struct postgres_error other = *e;
+
+        snprintf(e->text, sizeof e->text, "%s:%s does not answer%s%.400s", silent.name, silent.port,
+                 other.text[0] != '\0' ? ", and " : "", other.text);
+    }
     return NULL;
 }
 
-PGconn *postgres_connect(const char *url, bool replication, struct postgres_error *e)
+PGconn *postgres_connect(const char *url, struct postgres_error *e)
 {
-    const char *names[] = {"fallback_application_name",
-                           "client_encoding",
-                           "tcp_user_timeout",
-                           "dbname",
-                           replication ? "replication" : NULL,
-                           NULL};
-    const char *values[] = {"corral follow", "UTF8", "10000", url, "database", NULL};
-
-    return connect_with(names, values, e);
+    return connect_with(url, &(struct hosts){.len = 0}, FOR_QUERIES, e);
 }
 
-PGconn *postgres_connect_host(const char *url, const char *host, const char *ip, const char *port,
-                              struct postgres_error *e)
+PGconn *postgres_connect_like(PGconn *like, const char *url, bool replication, struct postgres_error *e)
 {
-    const char *names[] = {"fallback_application_name", "dbname", "host", "hostaddr", "port",
-                           "target_session_attrs",      NULL};
-    const char *values[] = {"corral follow probe", url, host, ip, port, "any", NULL};
+    return connect_with(url, &(struct hosts){.all = {host_in_use(like)}, .len = 1},
+                        replication ? FOR_LOG : FOR_QUERIES, e);
+}
 
-    return connect_with(names, values, e);
+PGconn *postgres_connect_host(const char *url, const struct host *host, struct postgres_error *e)
+{
+    return connect_with(url, &(struct hosts){.all = {*host}, .len = 1}, FOR_PROBE, e);
 }
 
 void postgres_database(const char *url, char *name, size_t len)

@@ -34,6 +34,7 @@ enum { PQERRORS_DEFAULT = 1, PQERRORS_VERBOSE = 2 };
     F(void *, setNoticeProcessor, PGconn *, void (*)(void *, const char *), void *) \
     F(int, serverVersion, const PGconn *) F(char *, db, const PGconn *) F(char *, user, const PGconn *) \
     F(char *, host, const PGconn *) F(PQconninfoOption *, conninfo, PGconn *) \
+    F(char *, hostaddr, const PGconn *) F(char *, port, const PGconn *) \
     F(void, conninfoFree, PQconninfoOption *) \
     F(int, sendQuery, PGconn *, const char *) \
     F(int, sendQueryParams, PGconn *, const char *, int, const unsigned *, const char *const *, const int *, \
@@ -67,14 +68,18 @@ struct postgres_error {
     bool is_down;                       /* no server listens at any address of the host */
 };
 
-/* Connects. `url` can have each form that libpq knows. With `replication`, the connection can read the log.
- * Returns NULL if this fails. Free the connection with pq.finish(). */
-PGconn *postgres_connect(const char *url, bool replication, struct postgres_error *e);
-/* Connects to one host of the URL, whether it is a primary server or not. `host` or `ip` may be "". */
-PGconn *postgres_connect_host(const char *url, const char *host, const char *ip, const char *port,
-                              struct postgres_error *e);
+/* Connects to the first suitable server of the URL, which can have each form that libpq knows. Each address
+ * gets connect_timeout, or 10 seconds. Returns NULL if this fails. Free the connection with pq.finish(). */
+PGconn *postgres_connect(const char *url, struct postgres_error *e);
+/* Connects to the same address as `like`. With `replication`, the connection can read the log. */
+PGconn *postgres_connect_like(PGconn *like, const char *url, bool replication, struct postgres_error *e);
+/* Connects to one host of the URL, whether it is a primary server or not. */
+struct host;
+PGconn *postgres_connect_host(const char *url, const struct host *host, struct postgres_error *e);
 /* Writes the name of the database that the URL means, without asking the server. */
 void postgres_database(const char *url, char *name, size_t len);
+/* Returns the value of an option in the result of pq.conninfo(), or "". */
+const char *postgres_option(const PQconninfoOption *options, const char *keyword);
 /* Sends a query. `values` may be NULL if the query has no parameters. Returns NULL if it fails. */
 PGresult *postgres_ask(PGconn *conn, const char *query, int len, const char *const *values,
                        struct postgres_error *e);

@@ -1,6 +1,5 @@
 #include "server/tool/follow/primaries.h"
 
-#include <arpa/inet.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,20 +8,22 @@
 
 #include "server/base/clock.h"
 #include "server/base/lock.h"
+#include "server/tool/follow/hosts.h"
 
-enum { MAX_WAIT_MS = 5000, POLL_MS = 100, WORD_MAX = 256 };
+enum { MAX_WAIT_MS = 5000, POLL_MS = 100 };
 
-struct host {
-    struct host *next;
+struct probe {
+    struct probe *next;
     const char *url;
-    char name[WORD_MAX], ip[WORD_MAX], port[WORD_MAX], address[2 * WORD_MAX];
+    struct host host;
+    char address[2 * HOST_WORD_MAX];
     /* The lock protects the rest. */
     uint64_t answered; /* the number of the question */
     bool silent;
     char started[POSTGRES_STARTED_MAX]; /* "": it is no primary server */
 };
 
-static struct host *hosts;
+static struct probe *hosts;
 static unsigned hosts_len;
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static pthread_cond_t question = PTHREAD_COND_INITIALIZER;
@@ -39,14 +40,14 @@ static void wait_or_give_up(int fd, short events)
     poll(&(struct pollfd){.fd = fd, .events = events}, 1, POLL_MS);
 }
 
-static void ask_host(struct host *h, uint64_t number)
+static void ask_host(struct probe *h, uint64_t number)
 {
     struct postgres_error e;
     PGresult *r = NULL;
     PGconn *conn;
 
     until_ms = clock_steady().ms + MAX_WAIT_MS;
-    if ((conn = postgres_connect_host(h->url, h->name, h->ip, h->port, &e)) != NULL) {
+    if ((conn = postgres_connect_host(h->url, &h->host, &e)) != NULL) {
         r = postgres_ask(conn, "SELECT CASE WHEN NOT pg_is_in_recovery() THEN " POSTGRES_STARTED " END", 0,
                          NULL, &e);
         pq.finish(conn);
@@ -64,7 +65,7 @@ static void ask_host(struct host *h, uint64_t number)
     pq.clear(r);
 }
 
-static uint64_t next_question(const struct host *h)
+static uint64_t next_question(const struct probe *h)
 {
     LOCKED(&lock);
 
@@ -83,37 +84,15 @@ static void *serve_host(void *host)
 
 /* ---- the hosts of the URL ---- */
 
-/* Copies the first word of a list with commas. A list with one word has it for all hosts. */
-static void take_word(const char **list, char word[WORD_MAX])
+static void add_host(const char *url, const struct host *host)
 {
-    size_t len = strcspn(*list, ",");
-
-    snprintf(word, WORD_MAX, "%.*s", (int)len, *list);
-    if ((*list)[len] == ',')
-        *list += len + 1;
-}
-
-static bool is_name(const char *host)
-{
-    struct in6_addr ip;
-
-    return strchr("/@", host[0]) == NULL && inet_pton(AF_INET, host, &ip) != 1 &&
-           inet_pton(AF_INET6, host, &ip) != 1;
-}
-
-static void add_host(const char *url, const char **names, const char **ips, const char **ports)
-{
-    struct host *h = calloc(1, sizeof *h);
+    struct probe *h = calloc(1, sizeof *h);
     pthread_t thread;
 
     if (h != NULL) {
-        *h = (struct host){.next = hosts, .url = url};
-        take_word(names, h->name);
-        take_word(ips, h->ip);
-        take_word(ports, h->port);
-        if (h->port[0] == '\0')
-            strcpy(h->port, "5432");
-        snprintf(h->address, sizeof h->address, "%s:%s", h->name[0] != '\0' ? h->name : h->ip, h->port);
+        *h = (struct probe){.next = hosts, .url = url, .host = *host};
+        snprintf(h->address, sizeof h->address, "%s:%s", host->name[0] != '\0' ? host->name : host->ip,
+                 host->port);
     }
     if (h == NULL || pthread_create(&thread, NULL, serve_host, h) != 0) {
         fprintf(stderr, "corral: out of memory\n");
@@ -124,37 +103,24 @@ static void add_host(const char *url, const char **names, const char **ips, cons
     hosts_len++;
 }
 
-static const char *option(const PQconninfoOption *options, const char *keyword)
+static void add_hosts(const char *url)
 {
-    while (options != NULL && options->keyword != NULL && strcmp(options->keyword, keyword) != 0)
-        options++;
-    return options != NULL && options->val != NULL ? options->val : "";
-}
+    struct hosts named;
 
-/* The connection also knows the hosts of PGHOST and of a service file. */
-static void add_hosts(PGconn *conn, const char *url)
-{
-    PQconninfoOption *options = pq.conninfo(conn);
-    const char *names = option(options, "host"), *ips = option(options, "hostaddr"),
-               *ports = option(options, "port");
-    unsigned len = 1;
-
-    for (const char *at = ips[0] != '\0' ? ips : names; *at != '\0'; at++)
-        len += *at == ',';
-    if (len > 1 || (ips[0] == '\0' && is_name(names))) {
-        for (unsigned i = 0; i < len; i++)
-            add_host(url, &names, &ips, &ports);
+    hosts_of_url(url, &named);
+    if (named.len > 1 || (named.len == 1 && host_needs_lookup(&named.all[0]))) {
+        for (unsigned i = 0; i < named.len; i++)
+            add_host(url, &named.all[i]);
     }
-    pq.conninfoFree(options);
 }
 
-unsigned primaries_watch(PGconn *conn, const char *url)
+unsigned primaries_watch(const char *url)
 {
     if (hosts == NULL)
-        add_hosts(conn, url);
+        add_hosts(url);
     LOCKED(&lock);
     forgotten = asked;
-    for (struct host *h = hosts; h != NULL; h = h->next) {
+    for (struct probe *h = hosts; h != NULL; h = h->next) {
         h->started[0] = '\0';
         h->silent = false;
     }
@@ -173,7 +139,7 @@ void primaries_ask(void)
 
 bool primaries_have_answered(void)
 {
-    const struct host *h = hosts;
+    const struct probe *h = hosts;
     LOCKED(&lock);
 
     while (h != NULL && h->answered == asked)
@@ -183,7 +149,7 @@ bool primaries_have_answered(void)
 
 const char *primaries_other(const char *started)
 {
-    const struct host *h = hosts;
+    const struct probe *h = hosts;
     LOCKED(&lock);
 
     while (h != NULL && (h->started[0] == '\0' || strcmp(h->started, started) == 0))
@@ -191,9 +157,24 @@ const char *primaries_other(const char *started)
     return h != NULL ? h->address : NULL;
 }
 
+bool primaries_have_replaced(const char *started)
+{
+    bool has_other = false;
+    LOCKED(&lock);
+
+    for (const struct probe *h = hosts; h != NULL; h = h->next) {
+        if (h->silent || h->started[0] == '\0')
+            continue;
+        if (strcmp(h->started, started) == 0)
+            return false;
+        has_other = true;
+    }
+    return has_other;
+}
+
 const char *primaries_silent(void)
 {
-    const struct host *h = hosts;
+    const struct probe *h = hosts;
     LOCKED(&lock);
 
     while (h != NULL && !h->silent)

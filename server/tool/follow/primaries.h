@@ -10,7 +10,7 @@
 
 /* Call this for each new connection. Forgets earlier answers. `url` must stay valid. Returns the number of
  * hosts that will be asked. */
-unsigned primaries_watch(PGconn *conn, const char *url);
+unsigned primaries_watch(const char *url);
 
 /* Asks all hosts. Never waits. */
 void primaries_ask(void);
@@ -20,6 +20,8 @@ bool primaries_have_answered(void);
 /* Returns the address of a primary server whose POSTGRES_STARTED is not `started`, or NULL. If a host does
  * not answer any more, its last answer counts, until it refuses a connection. */
 const char *primaries_other(const char *started);
+/* Returns true if the server `started` does not answer, and another primary server does. */
+bool primaries_have_replaced(const char *started);
 /* Returns the address of a host that does not answer, or NULL. */
 const char *primaries_silent(void);
 

@@ -318,6 +318,19 @@ static bool is_behind(const struct rounds *r, const struct row_changes *changes,
     return r->step == MARKER && r->at > row_changes_position(changes) + BEHIND_MAX;
 }
 
+/* A server that hangs closes no connection, so the round would never end. Returns true if another server has
+ * taken its place. */
+static bool is_replaced(struct rounds *r, const struct row_changes *changes, int64_t now_ms)
+{
+    if ((!r->looks && r->step != MARKER) || now_ms - r->looked_ms <= TROUBLE_MS)
+        return false;
+    if (now_ms - r->marked_ms >= round_ms(r)) {
+        primaries_ask();
+        r->marked_ms = now_ms;
+    }
+    return primaries_have_replaced(row_changes_started(changes));
+}
+
 /* Returns the tickets, unless another server may have got changes. Returns false if the command has to
  * connect again. */
 static bool end_round(struct rounds *r, const struct row_changes *changes, struct postgres_error *e)
@@ -339,7 +352,7 @@ static bool end_round(struct rounds *r, const struct row_changes *changes, struc
 void rounds_begin(struct rounds *r, const struct row_changes *changes)
 {
     nodes_set_source(row_changes_system(changes));
-    r->hosts = primaries_watch(r->conn, r->followed->url);
+    r->hosts = primaries_watch(r->followed->url);
 }
 
 bool rounds_turn(struct rounds *r, struct row_changes *changes, struct postgres_error *e)
@@ -354,6 +367,8 @@ bool rounds_turn(struct rounds *r, struct row_changes *changes, struct postgres_
     if (is_behind(r, changes, now_ms))
         return fail(e, "The log is more than 1 GB behind. This command begins again at its end, so that "
                        "the database need not keep it");
+    if (is_replaced(r, changes, now_ms))
+        return fail(e, "The database does not answer, and another server is the primary one now");
     switch (r->step) {
     case PAUSE:
         if (r->began_ms != 0 && now_ms - r->began_ms < round_ms(r))

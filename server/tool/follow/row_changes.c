@@ -75,7 +75,7 @@ static void end_large(struct row_changes *c, bool committed)
     if ((t = *at) == NULL)
         return;
     if (committed)
-        deletes_begin(&t->names, c->message.lsn);
+        deletes_commit(&t->names, c->message.lsn, t->xid);
     names_free(&t->names);
     *at = t->next;
     free(t);
@@ -150,8 +150,9 @@ static bool take(struct row_changes *c, struct slice message)
     if (!pgoutput_read(&c->message, message))
         return false;
     switch (c->message.kind) {
+    case PGOUTPUT_BEGIN: c->now.xid = c->message.xid; break;
     case PGOUTPUT_COMMIT:
-        deletes_begin(&c->now.names, c->message.lsn);
+        deletes_commit(&c->now.names, c->message.lsn, c->now.xid);
         if (c->is_marker) {
             deletes_mark();
             c->arrived = c->message.lsn;
@@ -333,7 +334,8 @@ static const char *const SETTINGS[] = {
     NULL};
 
 /* Each connection has a slot with another name, because the server may not have dropped the last one yet. */
-struct row_changes *row_changes_open(const struct followed *f, const char *id, struct postgres_error *e)
+struct row_changes *row_changes_open(PGconn *like, const struct followed *f, const char *id,
+                                     struct postgres_error *e)
 {
     static unsigned opened;
     char create[QUERY_MAX], start[QUERY_MAX], publication[QUERY_MAX / 2];
@@ -353,7 +355,7 @@ struct row_changes *row_changes_open(const struct followed *f, const char *id, s
              "START_REPLICATION SLOT corral_%s_%u LOGICAL 0/0 (proto_version '2', publication_names "
              "'\"%s\"', messages 'true', streaming 'on')",
              id, opened, publication);
-    if ((c->conn = postgres_connect(f->url, true, e)) == NULL || !do_all(c->conn, SETTINGS, e) ||
+    if ((c->conn = postgres_connect_like(like, f->url, true, e)) == NULL || !do_all(c->conn, SETTINGS, e) ||
         !find_system(c, e) || !make_slot(c, create, e) || !do_all(c->conn, (const char *[]){start, NULL}, e))
         row_changes_close(&c);
     return c;

@@ -9,8 +9,9 @@
 
 struct row_changes;
 
-/* Begins to read. Returns NULL if this fails, or if the rules do not fit. `id` is a random name. */
-struct row_changes *row_changes_open(const struct followed *followed, const char *id,
+/* Begins to read at the same server as `like`. Returns NULL if this fails, or if the rules do not fit. `id`
+ * is a random name. */
+struct row_changes *row_changes_open(PGconn *like, const struct followed *followed, const char *id,
                                      struct postgres_error *e);
 void row_changes_close(struct row_changes **changes);
 int row_changes_socket(const struct row_changes *changes);

@@ -57,6 +57,16 @@ stored() { [ "$(cli GET "$1")" = a ] || { cli SET "$1" a && [ "$(cli GET "$1")" 
 # Changes a row, and waits until its key is gone.
 change() { sql "INSERT INTO products VALUES ($1, 1, '') ON CONFLICT (id) DO UPDATE SET name = random()" && eventually lacks "product:$1"; }
 
+# Keys are deleted a second time when their transaction is visible. A prefix is dropped only then. So `settle` waits for the
+# second deletes of all earlier changes. The command must have been started by follow_and_settle.
+follow_and_settle()
+{
+    sql "CREATE TABLE settled (id int PRIMARY KEY)" "ALTER PUBLICATION corral ADD TABLE settled"
+    follow --rule 'settled: settled:{id}'
+}
+
+settle() { cli SET settled:all a && sql "TRUNCATE settled" && eventually lacks settled:all; }
+
 drops() { grep -c event=follow_dropped "$LOG" || true; }
 dropped() { [ "$(drops)" = "$1" ]; }
 

@@ -186,6 +186,77 @@ static void many_names_become_prefixes(void **state)
     sends("");
 }
 
+static void commit(uint32_t xid, const struct name_form *form, const char *name)
+{
+    struct name *names = NULL;
+
+    if (name != NULL)
+        names_add(&names, form, slice_of(name));
+    else
+        names_add_all(&names, form);
+    deletes_commit(&names, xid, xid);
+}
+
+static bool is_not(const void *hidden, uint32_t xid)
+{
+    return xid != *(const uint32_t *)hidden;
+}
+
+static void show_all_except(uint32_t xid)
+{
+    deletes_repeat(is_not, &xid);
+}
+
+static void names_are_deleted_again_when_their_transaction_is_visible(void **state)
+{
+    (void)state;
+    commit(1, &product, "product:1");
+    commit(2, &product, "product:2");
+    commit(3, &category, "a");
+    commit(4, &product, NULL);
+    deletes_mark();
+    sends("DEL product:1\nDEL product:2\nINVALIDATE TAG a\n");
+    sends("");
+    show_all_except(1);
+    commit(5, &product, "product:5");
+    sends("DEL product:5\nDEL product:2\nINVALIDATE TAG a\n");
+    sends("INVALIDATE PREFIX product:\n");
+    sends("");
+    assert_false(deletes_done());
+    assert_int_equal(deletes_invisible(), 2);
+    show_all_except(5);
+    sends("DEL product:1\n");
+    sends("");
+    assert_true(deletes_done()); /* the last transaction came after the mark */
+
+    commit(6, &product, "product:6");
+    show_all_except(0);
+    sends("DEL product:6\nDEL product:5\n");
+    sends("");
+    assert_int_equal(left[0] + left[1], 0);
+}
+
+static void second_deletes_do_not_turn_names_into_prefixes(void **state)
+{
+    char name[32];
+
+    (void)state;
+    for (uint32_t i = 1; i <= 2 * NAMES_MAX; i++) {
+        sprintf(name, "product:%u", i);
+        commit(i, &product, name);
+        if (i <= TAGS_A_SECOND)
+            commit(i, &category, name);
+        names_free(&keys.waiting); /* as if the nodes had deleted them */
+        names_free(&groups.waiting);
+    }
+    show_all_except(0);
+    assert_int_equal(HASH_COUNT(repeated_keys), 2 * NAMES_MAX);
+    assert_int_equal(HASH_COUNT(groups.waiting), TAGS_A_SECOND);
+    assert_false(has_too_many_tags((unsigned[]){TAGS_A_SECOND, 0}));
+    deletes_forget(UINT64_MAX);
+    assert_int_equal(left[0] + left[1], 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -193,6 +264,8 @@ int main(void)
         cmocka_unit_test(a_command_that_waits_forgets_only_what_the_other_one_has_deleted),
         cmocka_unit_test(what_fails_is_repeated),
         cmocka_unit_test(many_names_become_prefixes),
+        cmocka_unit_test(names_are_deleted_again_when_their_transaction_is_visible),
+        cmocka_unit_test(second_deletes_do_not_turn_names_into_prefixes),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
