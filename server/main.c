@@ -11,11 +11,12 @@
 #include "server/base/process/pidfile.h"
 #include "server/base/process/run_as.h"
 #include "server/base/process/secret_file.h"
-#include "server/base/process/start_again.h"
 #include "server/base/process/standard_streams.h"
-#include "server/options/options_warnings.h"
+#include "server/base/process/start_again.h"
 #include "server/check_config.h"
 #include "server/journal/aof_load.h"
+#include "server/net/listener.h"
+#include "server/options/options_warnings.h"
 #include "server/server.h"
 #include "server/store/eviction/policy.h"
 #include "server/working_dir.h"
@@ -109,11 +110,16 @@ static int check(struct options *o)
     return ok ? 0 : 1;
 }
 
+/* The unit does not repeat a start that ends with this code. Otherwise, the node would take the port of a
+ * Redis or memcached as soon as that restarts, and its clients would use an empty cache. */
+enum { EXIT_PORT_TAKEN = 4 };
+
 static int run(struct options *o)
 {
     char err[OPTION_ERROR_MAX];
     struct pidfile pidfile;
     struct server *server;
+    bool has_unit = o->supervised == SUPERVISED_SYSTEMD;
     int code = 1;
 
     if (!prepare(o, true, err, sizeof err) || !pidfile_claim(&pidfile, o->pidfile, err, sizeof err))
@@ -125,6 +131,8 @@ static int run(struct options *o)
             code = server_run(server);
         else
             refuse(err);
+    } else if (has_unit && listeners_found_port_taken()) {
+        code = EXIT_PORT_TAKEN;
     }
     pidfile_remove(&pidfile);
     server_free(&server);

@@ -120,6 +120,13 @@ static bool is_wildcard(const struct sockaddr_storage *at)
     return IN6_IS_ADDR_UNSPECIFIED(&((const struct sockaddr_in6 *)at)->sin6_addr);
 }
 
+static bool is_port_taken;
+
+bool listeners_found_port_taken(void)
+{
+    return is_port_taken;
+}
+
 enum opened { OPENED, OPENED_NOT_HERE /* the machine does not have this address */, OPENED_FAILED };
 
 static enum opened open_tcp(struct server *server, const struct bind_address *a, const struct door *door,
@@ -133,6 +140,7 @@ static enum opened open_tcp(struct server *server, const struct bind_address *a,
         return OPENED;
     if ((fd = listener_socket(a, door->port, o->tcp_backlog)) < 0) {
         why = errno;
+        is_port_taken = why == EADDRINUSE;
         explain_tcp(err, err_len, a->text, door, why);
         return why == EADDRNOTAVAIL || why == EAFNOSUPPORT ? OPENED_NOT_HERE : OPENED_FAILED;
     }

@@ -2,6 +2,7 @@
 # make install and the systemd unit. The files go to a temporary folder.
 
 setup() { load helper; }
+teardown() { stop_all; }
 
 @test "make install installs the programs, the manual page, a sample configuration and the systemd unit" {
     [ -e "$CORRAL_ROOT/config.mk" ] || skip "this tree is not configured"
@@ -100,4 +101,12 @@ completed()
 
     is SystemCallFilter=@chown eval 'grep ^SystemCallFilter "$unit" | tail -n 1' # the last line counts
     ! grep -q ^PrivateUsers=yes "$unit"
+}
+
+@test "the systemd unit does not repeat a start that has found its port taken" {
+    start_node
+    refused --port "$PORT" --memcache-port 0 --supervised systemd
+    grep -x "RestartPreventExitStatus=$status" "$CORRAL_ROOT/server/deploy/corrald.service.in"
+    refused --port 0 --memcache-port 0 --supervised systemd # other failures are repeated
+    [ "$status" -eq 1 ]
 }
