@@ -31,6 +31,10 @@
 #include "server/tool/top.h"
 #include "server/tool/tunnel.h"
 #include "server/tool/up.h"
+#include "server/tool/why_tool.h"
+
+/* The server of `-u URL`. */
+static struct side url = {.only_db = -1};
 
 /* ---- the commands ---- */
 
@@ -43,19 +47,12 @@ static int do_info(struct node *node, const struct args *args)
     return 0;
 }
 
+/* Many URLs end with /0 by default, so this limits nothing. */
 static int do_why(struct node *node, const struct args *args)
 {
-    redisReply *reply = ask(node, 2 + args->count, (const char *[]){"CORRAL", "WHY", args->words[0]});
-    bool is_list = reply->type == REDIS_REPLY_ARRAY;
+    int only_db = args->why_db.is_set ? (int)args->why_db.integer : url.only_db > 0 ? url.only_db : -1;
 
-    for (size_t i = 0; i < (is_list ? reply->elements : 1); i++) {
-        const redisReply *line = is_list ? reply->element[i] : reply;
-
-        escape_print(stdout, (struct slice){(const uint8_t *)line->str, line->len}, true);
-        putchar('\n');
-    }
-    freeReplyObject(reply);
-    return 0;
+    return why_print(node, args->count > 0 ? args->words[0] : NULL, only_db);
 }
 
 /* A node that runs a long script or has too many clients is alive. A supervisor must not restart it for that
@@ -79,19 +76,16 @@ static int do_ping(struct node *node, const struct args *args)
 
 /* ---- the options for the connection ---- */
 
-/* The server of `-u URL`. */
-static struct side url = {.only_db = -1};
-
 /* As in redis-cli, the URL replaces earlier options, but only with the parts that it has. */
 static bool read_url(char *word, struct node *node)
 {
     if (!source_read(word, &url))
         return false;
     node->path = url.node.path;
-    if (node->path == NULL) {
+    if (node->path == NULL)
         node->host = url.node.host;
+    if (url.has_port)
         node->port = url.node.port;
-    }
     if (url.node.user[0] != '\0')
         setenv("CORRAL_USER", url.node.user, 1);
     if (url.node.password != NULL)
@@ -100,11 +94,12 @@ static bool read_url(char *word, struct node *node)
     return true;
 }
 
-/* No command can be limited to a database. Many URLs end with /0 by default, so only `flush` refuses that.
- */
+/* Only `why` can be limited to a database, and `ring` has the same answer for all. Many URLs end with /0 by
+ * default, so only `flush` refuses that. */
 static bool refuse_database(const char *command)
 {
-    if (url.only_db < 0 || (url.only_db == 0 && strcmp(command, "flush") != 0))
+    if (url.only_db < 0 || (url.only_db == 0 && strcmp(command, "flush") != 0) ||
+        strcmp(command, "why") == 0 || strcmp(command, "ring") == 0)
         return false;
     fprintf(stderr, "corral: %s cannot be limited to database %d; remove it from the URL\n",
             LOG_STRING(command), url.only_db);

@@ -125,6 +125,27 @@ self-check yes" cat "$conf"
     is "$(cli CORRAL WHY)" "$CORRAL_BIN/corral" -p "$PORT" why
 }
 
+@test "corral why finds a key in any database" {
+    start_node
+    is OK cli -n 2 SET key value
+    is 1 cli -n 2 DEL key
+    [[ $(corral why key) == "database 2: deleted "*" with DEL" ]]
+    is OK cli SET key value
+    run -0 corral why key
+    [[ ${#lines[@]} = 2 && ${lines[0]} == "database 0: the key exists" && ${lines[1]} == "database 2: deleted "* ]]
+    is "the key exists" corral why --db 0 key
+    [[ $(corral -u "redis://127.0.0.1:$PORT/2" why key) == "deleted "* ]]
+    run -1 corral why --db 200 key
+    [[ $(corral why other) == "never stored, as far as this node remembers"* ]]
+    is OK cli FLUSHALL
+    run -0 corral why other
+    [[ ${#lines[@]} = 1 && $output == "never stored since its database was emptied"* ]]
+
+    is OK cli ACL SETUSER limited on '>secret' '~*' +@all -select
+    run -0 corral -u limited -a secret why other
+    [[ $output == *"does not cover database 1"* ]]
+}
+
 # memcached_stores KEY EXPIRY BYTES: prints the reply to a set.
 memcached_stores()
 {

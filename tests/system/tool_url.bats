@@ -43,6 +43,7 @@ flushes_named()
     flushes_named -h "redis://127.0.0.1:$NAMED" flush
     flushes_named flush -u "valkey://127.0.0.1:$NAMED"
     flushes_named -u "unix://$BATS_TEST_TMPDIR/socket" flush
+    flushes_named -p "$NAMED" -u redis://127.0.0.1 flush # the URL has no port
     flushes_named -s /nonexistent -u "redis://127.0.0.1:$NAMED" flush
 }
 
@@ -51,6 +52,7 @@ flushes_named()
     is OK named CONFIG SET requirepass sesame
     is PONG corral -u "redis://team%3Aops:p%40ss@127.0.0.1:$NAMED" ping
     is PONG corral -u "redis://:sesame@127.0.0.1:$NAMED" ping
+    is PONG corral -u "redis://sesame@127.0.0.1:$NAMED" ping
     is PONG corral -a sesame -u "redis://127.0.0.1:$NAMED/0" ping
     is PONG corral -u team:ops -a p@ss -u "redis://127.0.0.1:$NAMED" ping
     run -1 corral -u "redis://:mistaken@127.0.0.1:$NAMED" ping

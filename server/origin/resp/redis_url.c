@@ -58,17 +58,17 @@ static char *decode(char **room, const char *text, size_t len)
     return kept;
 }
 
-/* Reads the text between `from` and `at`. A user without a password is ignored, because a server could not
- * check it. */
+/* Reads the text between `from` and `at`. As in redis-cli, a text without a colon is a password. A user with
+ * an empty password is ignored, because a server could not check it. */
 static const char *read_user(char **room, const char *from, const char *at, struct redis_url *out)
 {
-    const char *colon = memchr(from, ':', (size_t)(at - from));
+    const char *colon = memchr(from, ':', (size_t)(at - from)), *password = colon != NULL ? colon + 1 : from;
 
-    if (colon == NULL || colon + 1 == at)
+    if (password == at)
         return NULL;
-    if (colon > from && (out->user = decode(room, from, (size_t)(colon - from))) == NULL)
+    if (colon != NULL && colon > from && (out->user = decode(room, from, (size_t)(colon - from))) == NULL)
         return "has a zero byte in its user";
-    if ((out->password = decode(room, colon + 1, (size_t)(at - colon - 1))) == NULL)
+    if ((out->password = decode(room, password, (size_t)(at - password))) == NULL)
         return "has a zero byte in its password";
     return NULL;
 }
@@ -108,6 +108,7 @@ static const char *read_host(char **room, const char *from, size_t len, struct r
     out->port = PORT;
     if (*rest == ':') {
         *rest++ = '\0';
+        out->has_port = true;
         if (!read_number(rest, 1, 65535, &out->port))
             return "has a port that is no number from 1 to 65535";
     }

@@ -1,6 +1,7 @@
 /* redis_url.h - parses the URL of a RESP origin.
  * redis://[[user]:password@]host[:port][/db]   rediss:// for the same with TLS
  * unix://[[user]:password@]/path[?db=n]
+ * The colon before a password without a user is optional.
  * The password ends at the last '@', so it may contain any character unescaped. Escapes like %40 are decoded,
  * too. A '%' that does not begin an escape stands for itself. Error messages never quote a part of the URL,
  * because the password may be in the wrong place. */
@@ -14,6 +15,7 @@ struct redis_url {
     char *host;            /* name or address; NULL: a Unix socket */
     char *path;
     int port, db;
+    bool has_port; /* otherwise, `port` is the default */
     bool encrypted;
     char *shown; /* the URL without its user and password */
 };

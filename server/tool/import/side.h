@@ -28,6 +28,7 @@ struct side_link {
 struct side {
     const char *name; /* for messages: "redis://old-host:6379" */
     struct node node; /* the address that the user has given */
+    bool has_port;    /* otherwise, node.port is that of Redis */
     int only_db;      /* -1: all databases */
     enum known_side which;
     bool is_source; /* of an import, so it has to serve all its slots */

@@ -71,6 +71,7 @@ bool source_read(char *word, struct side *source)
         return false;
     }
     source->name = to.shown;
+    source->has_port = to.has_port;
     source->only_db = names_database(&to) ? to.db : -1;
     source->node = (struct node){.host = to.host,
                                  .path = to.path,

@@ -10,7 +10,7 @@
 #include "server/tool/import/source_url.h"
 #include "server/tool/sample/memcached_reader.h"
 
-enum { KEYS = 4000, BATCH = 100 };
+enum { KEYS = 4000, BATCH = 100, MEMCACHED_PORT = 11211 };
 
 /* Only a part of a long value is known, so `len` is its whole length. */
 static void note(struct server_sample *result, size_t key_len, struct slice value, double len)
@@ -197,6 +197,8 @@ bool server_read_address(char *word, struct side *side, bool *is_memcached)
     *is_memcached = strncmp(word, scheme, strlen(scheme)) == 0;
     if (!source_read(word + (*is_memcached ? strlen(scheme) : 0), side))
         return false;
+    if (*is_memcached && !side->has_port)
+        side->node.port = MEMCACHED_PORT;
     if (strstr(side->name, "://") != NULL && strstr(word, "redis") == NULL)
         side->name = strstr(side->name, "://") + strlen("://");
     *is_memcached |= strstr(word, "://") == NULL && !nodes_have_tls && memcached_answers(side->node);

@@ -140,7 +140,10 @@ static void users_and_passwords(void **state)
         {"redis://:a@b@c@[::1]:7/1", NULL, "a@b@c", "::1", "redis://[::1]:7/1"},
         {"redis://:x?y#z@h?db=3", NULL, "x?y#z", "h", "redis://h?db=3"},
         {"redis://:@h", NULL, NULL, "h", "redis://h"},
-        {"redis://bob@h", NULL, NULL, "h", "redis://h"},
+        {"redis://bob:@h", NULL, NULL, "h", "redis://h"},
+        {"redis://@h", NULL, NULL, "h", "redis://h"},
+        {"redis://s%3Acret@h:1", NULL, "s:cret", "h", "redis://h:1"},
+        {"unix://secret@/run/redis.sock", NULL, "secret", NULL, "unix:///run/redis.sock"},
         {"unix://bob:p/w@/run/redis@1.sock?db=2", "bob", "p/w", NULL, "unix:///run/redis@1.sock?db=2"},
         {"unix:///run/redis@1.sock", NULL, NULL, NULL, "unix:///run/redis@1.sock"},
     };
