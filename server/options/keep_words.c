@@ -27,3 +27,17 @@ bool keep_word_next(struct slice *text, struct slice *word)
         text->data++, text->len--, word->len++;
     return word->len > 0;
 }
+
+bool keep_words_name(const char *keep, unsigned db, struct slice key)
+{
+    for (struct slice words = slice_of(keep), word; keep_word_next(&words, &word);) {
+        unsigned kept_db;
+        size_t len = 0;
+
+        if (keep_word_read(word, &kept_db, &len) == KEEP_DATABASE
+                ? kept_db == db
+                : slice_begins_with(key, (struct slice){word.data, len}))
+            return true;
+    }
+    return false;
+}

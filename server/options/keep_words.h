@@ -11,5 +11,7 @@ enum keep_word { KEEP_DATABASE, KEEP_PREFIX, KEEP_WRONG };
 enum keep_word keep_word_read(struct slice word, unsigned *db, size_t *len);
 /* Removes the next word from the text. Only spaces separate words. Returns false if there is none. */
 bool keep_word_next(struct slice *text, struct slice *word);
+/* Returns true if this value of the option names the key. */
+bool keep_words_name(const char *keep, unsigned db, struct slice key);
 
 #endif

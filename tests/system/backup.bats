@@ -461,9 +461,9 @@ waits_for_pause() # COMMAND...
     cli FLUSHALL
     cli RPUSH k:queue:small new
     cli RPUSH k:queue:large new
-    run -1 corral restore "$BACKUP"
+    run -1 corral restore "$BACKUP" --show-keys='k:queue:*'
     [[ $output == *'"k:queue:small" was skipped'*--suffix* && $output == *'"k:queue:large" was skipped'* ]]
-    run -0 corral restore "$BACKUP" --match='k:queue:*' --suffix=:old
+    run -0 corral restore "$BACKUP" --match='k:queue:*' --suffix=:old --show-keys='*'
     [[ $output == *'restored as "k:queue:small:old"'* ]]
     is $'a\nb' cli LRANGE k:queue:small:old 0 -1
     is 1000 cli LLEN k:queue:large:old

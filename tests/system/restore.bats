@@ -57,7 +57,7 @@ push()
     is OK cli SAVE
     start_target --max-item-size 4mb
     for replace in '' --replace; do
-        run -1 corral restore $replace "$BACKUP"
+        run -1 corral restore $replace "$BACKUP" --show-keys='*'
         [[ $output == *'the key "over" was refused'* ]]
         is fits cli KEYS '*'
         is end cli GETRANGE fits 4194297 -1
@@ -73,7 +73,7 @@ push()
     is OK cli SAVE
     start_target --keep-memory 2mb --maxmemory-clients 1mb --self-check no
     cli RPUSH queue older
-    run -1 corral restore --replace "$BACKUP"
+    run -1 corral restore --replace "$BACKUP" --show-keys='*'
     [[ $output == *'the key "queue" was refused'* ]]
     [[ $output == *'the key "filter" was refused'* ]]
     [[ $output == *'500 keys and 0 libraries of functions were restored'* ]]

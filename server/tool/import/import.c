@@ -9,11 +9,13 @@
 
 #include "server/base/clock.h"
 #include "server/base/escape.h"
+#include "server/options/options.h"
 #include "server/tool/import/copy.h"
 #include "server/tool/import/evictions.h"
 #include "server/tool/import/key_events.h"
 #include "server/tool/import/older_node.h"
 #include "server/tool/import/source_url.h"
+#include "server/tool/key_label.h"
 
 enum { CONNECT_MS = 60 * 1000, RETRY_US = 200 * 1000, CHECK_MS = 1000, POLL_MS = 200 };
 
@@ -284,6 +286,31 @@ static void pair_free(struct pair *p)
     known_free(&p->known);
 }
 
+/* Returns false if the server does not tell. The value is "" if it has no such option. */
+static bool ask_option(struct side *side, const char *name, char value[OPTION_VALUE_MAX])
+{
+    redisReply *reply = side_ask(side, 3, (const char *[]){"CONFIG", "GET", name});
+    bool is_known = reply != NULL && reply->type == REDIS_REPLY_ARRAY;
+
+    snprintf(value, OPTION_VALUE_MAX, "%s",
+             is_known && reply->elements == 2 && reply->element[1]->str != NULL ? reply->element[1]->str
+                                                                                : "");
+    freeReplyObject(reply);
+    return is_known;
+}
+
+/* If the node's policy spares some keys, any key may be a session. */
+static void find_kept_keys(struct pair *p)
+{
+    static char here[OPTION_VALUE_MAX], source[OPTION_VALUE_MAX];
+    char policy[OPTION_VALUE_MAX];
+
+    if (ask_option(&p->here, "maxmemory-policy", policy) && strncmp(policy, "allkeys-", 8) == 0 &&
+        ask_option(&p->here, "keep", here) &&
+        (!p->source.is_corral || ask_option(&p->source, "keep", source)))
+        key_labels_hide_only(here, source);
+}
+
 int do_import(struct node *node, const struct args *args)
 {
     struct pair *p = &pair;
@@ -299,6 +326,9 @@ int do_import(struct node *node, const struct args *args)
     evicted.before = evictions_of(node);
     side_begin(&p->source);
     check_pair(p, follows);
+    key_labels_show(args->import_show_keys.text);
+    find_kept_keys(p);
+    atexit(key_labels_explain);
     functions = copy_functions(p);
     signal(SIGINT, stop);
     signal(SIGTERM, stop);

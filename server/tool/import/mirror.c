@@ -8,6 +8,7 @@
 #include "server/base/escape.h"
 #include "server/tool/import/item_transfer.h"
 #include "server/tool/import/must.h"
+#include "server/tool/key_label.h"
 
 enum { BYTES_AT_ONCE = 4 << 20 }; /* a batch is only larger if a single value is larger */
 
@@ -35,8 +36,8 @@ static void refuse(struct batch *b, struct job *job, const struct side *side, co
     if (job->known != NULL)
         job->known->refused = true;
     b->pair->count.refused++;
-    pair_report(b->pair, "%s refused the key %s of database %d: %s", side->name, LOG_TEXT(job->key), b->db,
-                LOG_STRING(why));
+    pair_report(b->pair, "%s refused the key %s of database %d: %s", side->name,
+                KEY_LABEL((unsigned)b->db, job->key), b->db, KEY_ERROR((unsigned)b->db, job->key, why));
 }
 
 /* ---- reading ---- */
@@ -399,7 +400,8 @@ static void note_unexplained(struct batch *b, struct job *job)
 
     job->known->orphan |= b->pair->situation.restarted && job->is[KNOWN_SOURCE].digest == 0;
     if (b->pair->is_last_look)
-        pair_report(b->pair, "the key %s of database %d %s", LOG_TEXT(job->key), b->db, what);
+        pair_report(b->pair, "the key %s of database %d %s", KEY_LABEL((unsigned)b->db, job->key), b->db,
+                    what);
     else
         key_set_add(&b->pair->unexplained, b->db, job->key);
 }
@@ -419,7 +421,7 @@ static void hold(struct batch *b, struct job *job)
         pair_report(b->pair,
                     "a client has changed the key %s of database %d after this node had evicted it or had "
                     "restarted: each server keeps its own value",
-                    LOG_TEXT(job->key), b->db);
+                    KEY_LABEL((unsigned)b->db, job->key), b->db);
     job->known->clashed = true;
 }
 

@@ -5,6 +5,7 @@
 
 #include "server/base/clock.h"
 #include "server/base/escape.h"
+#include "server/tool/key_label.h"
 
 enum { REPORTED_MAX = 1000, ROUNDING_MS = 5 };
 
@@ -35,7 +36,7 @@ void pair_report_clash(struct pair *pair, struct known_key *known, int db, struc
                        const char *result)
 {
     if (!known->clashed)
-        pair_report(pair, "clients of both servers have changed the key %s of database %d: %s", LOG_TEXT(key),
-                    db, result);
+        pair_report(pair, "clients of both servers have changed the key %s of database %d: %s",
+                    KEY_LABEL((unsigned)db, key), db, result);
     known->clashed = true;
 }

@@ -79,20 +79,6 @@ static void add_nodes(struct usage *u, const struct rule_survey *s, const char *
 
 /* ---- keys ---- */
 
-static bool is_kept(const char *keep, unsigned db, struct slice key)
-{
-    for (struct slice words = slice_of(keep), word; keep_word_next(&words, &word);) {
-        unsigned kept_db;
-        size_t len = 0;
-
-        if (keep_word_read(word, &kept_db, &len) == KEEP_DATABASE
-                ? kept_db == db
-                : slice_begins_with(key, (struct slice){word.data, len}))
-            return true;
-    }
-    return false;
-}
-
 static void look_for_prefix(struct listing *l, struct slice key)
 {
     char with_prefix[1 + TALLY_GLOB_MAX] = "*";
@@ -107,7 +93,7 @@ static void look_for_prefix(struct listing *l, struct slice key)
 static void add_key(struct listing *l, unsigned db, struct slice key)
 {
     const struct herd_rule *rule = rules_find(l->rules, key);
-    bool kept = is_kept(l->survey->keep, db, key);
+    bool kept = keep_words_name(l->survey->keep, db, key);
 
     if (rule != NULL) {
         l->of[rule - l->rules->rules].matches_kept |= kept;

@@ -10,6 +10,7 @@
 
 #include "server/base/escape.h"
 #include "server/nodes/loss/aside.h"
+#include "server/tool/key_label.h"
 #include "server/tool/restore/batches.h"
 #include "server/tool/restore/coverage.h"
 #include "server/tool/restore/upload.h"
@@ -47,7 +48,7 @@ static void take_mismatch(void *arg, struct slice name)
     struct restoring *r = arg;
 
     fprintf(stderr, "corral: %s: the key \"%s\" is left out, because a change does not fit its value\n",
-            LOG_STRING(r->path), LOG_TEXT(name));
+            LOG_STRING(r->path), KEY_LABEL(0, name));
     r->upload.refused++;
 }
 
@@ -154,6 +155,16 @@ static void restore_file_or_directory(struct restoring *r, const char *path)
     free(files);
 }
 
+/* A key that the user has typed is no secret. */
+static const char *shown_keys(const struct args *args)
+{
+    const char *match = args->restore_match.text;
+
+    if (args->restore_show_keys.is_set)
+        return args->restore_show_keys.text;
+    return match != NULL && strpbrk(match, "*?[") == NULL ? match : NULL;
+}
+
 int do_restore(struct node *node, const struct args *args)
 {
     static struct restoring restoring;
@@ -170,6 +181,7 @@ int do_restore(struct node *node, const struct args *args)
                 r->upload.replaces ? "cannot be combined with --replace" : "needs a text, such as :restored");
         return 1;
     }
+    key_labels_show(shown_keys(args));
     if (!r->upload.only_counts)
         upload_connect(&r->upload, node);
     r->has_unread = !coverage_check(args->count, args->words);
@@ -177,6 +189,7 @@ int do_restore(struct node *node, const struct args *args)
         restore_file_or_directory(r, args->words[i]);
     if (r->has_read)
         report(&r->upload);
+    key_labels_explain();
     upload_close(&r->upload);
     return r->has_unread || matches_nothing(&r->upload) || r->upload.existing + r->upload.refused > 0;
 }

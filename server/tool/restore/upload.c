@@ -11,6 +11,7 @@
 #include "server/journal/core/record.h"
 #include "server/save/saved.h"
 #include "server/tool/import/must.h"
+#include "server/tool/key_label.h"
 #include "server/tool/restore/parts.h"
 
 enum {
@@ -133,8 +134,9 @@ static void note_stored(struct database *d, struct slice name)
 {
     d->upload->keys++;
     if (d->adds_suffix)
-        printf("the key \"%s\" exists in database %u, so it was restored as \"%s\"\n", LOG_TEXT(name),
-               d->number, LOG_TEXT(target_of(d, name)));
+        printf("the key \"%s\" exists in database %u, so it was restored as \"%s%s\"\n",
+               KEY_LABEL(d->number, name), d->number, KEY_LABEL(d->number, name),
+               LOG_STRING(d->upload->suffix));
 }
 
 static void note_existing(struct database *d, struct slice name)
@@ -144,7 +146,7 @@ static void note_existing(struct database *d, struct slice name)
         return;
     }
     fprintf(stderr, "corral: the key \"%s\" was skipped, because it exists in database %u%s\n",
-            LOG_TEXT(name), d->number, d->adds_suffix ? ", also with the suffix" : "");
+            KEY_LABEL(d->number, name), d->number, d->adds_suffix ? ", also with the suffix" : "");
     d->upload->existing++;
 }
 
@@ -154,8 +156,8 @@ static void note_refused(struct database *d, struct slice name, const char *why)
         record_put_text(&d->waiting, name);
         return;
     }
-    fprintf(stderr, "corral: the key \"%s\" was refused in database %u: %s\n", LOG_TEXT(name), d->number,
-            LOG_STRING(why));
+    fprintf(stderr, "corral: the key \"%s\" was refused in database %u: %s\n", KEY_LABEL(d->number, name),
+            d->number, KEY_ERROR(d->number, name, why));
     d->upload->refused++;
 }
 
@@ -287,7 +289,7 @@ static void send_key(struct database *d, struct slice name, bool is_first_try)
     struct item item;
     size_t bytes;
 
-    if ((u->match != NULL && !glob_matches(slice_of(u->match), name)) ||
+    if ((u->match != NULL && !glob_matches(slice_of(u->match), name) && !key_has_hash(name, u->match)) ||
         !read_item(x, &key, tags, &item, &bytes))
         return;
     if (is_first_try && u->keep != NULL && !u->lacks_db[d->number])
