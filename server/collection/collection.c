@@ -212,6 +212,27 @@ struct slice collection_scrub(struct slice image, uint8_t run[PACKED_MAX])
     return (struct slice){bytes, image.len};
 }
 
+size_t collection_drop_expired(uint8_t *image, size_t len, double now)
+{
+    double moments[PACKED_COUNT_MAX];
+    struct slice field;
+
+    if (collection_is_spent(image, len, now)) {
+        moments[0] = collection_next_due(image, len);
+        len = packed_make(image, COLLECTION_HASH);
+        CHECK(packed_set(image, &len, slice_of(""), slice_of("")) == PACKED_NEW);
+        return moments_join(image, len, moments);
+    }
+    if (!collection_is_hashed(image)) {
+        len = moments_part(image, len, moments);
+        (void)moments_expire(image, &len, moments, now);
+        return moments_join(image, len, moments);
+    }
+    while (hashed_next_due(image, &field) <= now)
+        CHECK(hashed_remove(image, field));
+    return len;
+}
+
 /* The names are those of redis 7.2 with its default options. */
 const char *collection_encoding(const uint8_t *image)
 {

@@ -123,6 +123,10 @@ void collection_shorten(uint8_t *image, size_t size);
  * place, so the caller needs the lock of the shard. Other threads may have pinned it: only bytes without a
  * meaning change, and a second call writes nothing, so a checksum of the result stays valid. */
 struct slice collection_scrub(struct slice image, uint8_t run[PACKED_MAX]);
+/* Removes the fields that have expired from a hash that has some, and returns the new length. No other thread
+ * may use the image. An image cannot be empty, so if all fields have expired, the result is a small hash with
+ * one expired field whose name and value are empty. */
+size_t collection_drop_expired(uint8_t *image, size_t len, double now);
 
 /* Return the replies of TYPE (for the first byte of an image) and of OBJECT ENCODING. */
 const char *collection_type(uint8_t kind);

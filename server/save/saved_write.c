@@ -258,6 +258,19 @@ static bool is_in_pass(const struct writing *w, const struct scan_item *item)
     return w->pass == PASS_CACHE || w->pass == (item->fetched ? PASS_USED_CACHE : PASS_UNUSED_CACHE);
 }
 
+/* No client can use the hash any more, so a large one is changed in place. A copy might not fit into memory.
+ */
+static struct slice without_expired(struct slice image, instant now, uint8_t run[PACKED_MAX])
+{
+    uint8_t *bytes = (uint8_t *)(uintptr_t)image.data;
+
+    if (collection_next_due(image.data, image.len) > (double)now.ms)
+        return image;
+    if (image.len <= PACKED_MAX)
+        bytes = memcpy(run, image.data, image.len);
+    return (struct slice){bytes, collection_drop_expired(bytes, image.len, (double)now.ms)};
+}
+
 /* Called while a shard is locked. No other thread needs the shard any more. */
 static void save_item(void *arg, const struct scan_item *item)
 {
@@ -278,8 +291,11 @@ static void save_item(void *arg, const struct scan_item *item)
     p = wire_item_of_item(w, item);
     if (p.timed && p.left_ms + (int64_t)p.grace_ms <= 0)
         return;
-    if (state_is_collection(p.state))
-        p.value = collection_scrub(p.value, run);
+    if (state_is_collection(p.state)) {
+        if (collection_is_spent(p.value.data, p.value.len, (double)w->now.ms))
+            return;
+        p.value = collection_scrub(without_expired(p.value, w->now, run), run);
+    }
     size = wire_item_size(&p);
     age =
         (struct wire_item){.key = p.key, .db = p.db, .age_ms = wire_item_age_at(scan_created(item), w->now)};

@@ -72,6 +72,28 @@ static void put_head(struct out *out, struct store_edit *e)
         out_commit(out, number_put(out_room(out, RECORD_TAG_BYTES), tags.tags[i], RECORD_TAG_BYTES));
 }
 
+/* Expired fields stay in a hash for a while, and their removal causes events. So they are removed from a
+ * copy. Returns false if there is no memory for it. */
+static bool put_unexpired(struct out *out, struct slice value, instant now, uint8_t run[PACKED_MAX])
+{
+    struct blob *copy = blob_new(value.len);
+
+    if (copy == NULL)
+        return false;
+    value.data = memcpy(copy->data, value.data, value.len);
+    value.len = collection_drop_expired(copy->data, value.len, (double)now.ms);
+    value = collection_scrub(value, run);
+    record_put_number(out, value.len);
+    if (value.len < PINNED_MIN) {
+        out_append(out, value.data, value.len);
+        blob_unpin(&copy);
+    } else {
+        blob_set_moving(copy, true);
+        out_blob(out, copy, value);
+    }
+    return true;
+}
+
 /* A pinned string or collection is copied before its next change. A filter is not, so it is copied now. */
 static void put_value(struct out *out, const struct store_edit *e)
 {
@@ -79,8 +101,12 @@ static void put_value(struct out *out, const struct store_edit *e)
     _Alignas(8) uint8_t run[PACKED_MAX];
     struct blob *copy;
 
-    if (state_is_collection(e->state))
+    if (state_is_collection(e->state)) {
+        if (collection_next_due(value.data, value.len) <= (double)e->now.ms &&
+            put_unexpired(out, value, e->now, run))
+            return;
         value = collection_scrub(value, run);
+    }
     record_put_number(out, value.len);
     if (e->blob == NULL || e->packed || value.len < PINNED_MIN) {
         out_append(out, value.data, value.len);

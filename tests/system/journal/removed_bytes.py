@@ -44,9 +44,7 @@ def hashes(key, count, longest):
 def timed_hashes(key, count, longest):
     every, gone = members(count, longest)
     yield from (("HSETEX", key, "EX", 9999, "FIELDS", 1, member[:40], member) for member in every)
-    yield from (("HPEXPIRE", key, i % 2, "FIELDS", 1, member[:40]) for i, member in enumerate(gone))
-    time.sleep(0.002)
-    yield "HSET", key, "a write", "removes expired fields at once"
+    yield from (("HPEXPIRE", key, 0, "FIELDS", 1, member[:40]) for member in gone)
 
 
 def sets(key, count, longest):
@@ -140,11 +138,27 @@ def fill_compressed(ask):
     ask("DEL", *(f"page:{i}" for i in range(1, 8000, 2)))
 
 
+def let_fields_expire(ask):
+    """The node needs a while to remove the expired fields of so many hashes. In some of them, all fields expire.
+
+    Only the values are marked, because the journal records the later removal of a field by its name."""
+    for i, (count, longest) in enumerate(SIZES[:6] * 20 + SIZES[6:]):
+        values = [word(k, longest, k % 2 == 0 or i % 7 == 0) for k in range(count)]
+        gone = [k for k, value in enumerate(values) if b"~" in value]
+        ask("HSET", f"expiring_hashes:{i}", *(part for pair in enumerate(values) for part in pair))
+        ask("HPEXPIRE", f"expiring_hashes:{i}", 1, "FIELDS", len(gone), *gone)
+    time.sleep(0.002)
+
+
+def keys(ask):
+    return [key for key in ask("KEYS", "*s:*") if not key.startswith(b"expiring") or ask("HLEN", key) > 0]
+
+
 def contents(ask):
     reads = {b"hash": ("HGETALL",), b"set": ("SMEMBERS",), b"zset": ("ZRANGE", 0, -1, "WITHSCORES"), b"list": ("LRANGE", 0, -1),
              b"stream": ("XRANGE", "-", "+"), b"string": ("GET",), b"MBbloom--": ("BF.INFO",)}
     found = {}
-    for key in ask("KEYS", "*s:*"):
+    for key in keys(ask):
         command, *rest = reads[kind := ask("TYPE", key)]
         reply = ask(command, key, *rest)
         found[key] = sorted(reply) if kind in (b"hash", b"set") else reply
@@ -172,7 +186,7 @@ def rewrite(ask):
 
 
 def search_dumps(ask):
-    for key in ask("KEYS", "*s:*"):
+    for key in keys(ask):
         cursor = 0
         if not key.startswith(b"filters"):
             search(f"DUMP {key}", ask("DUMP", key), is_complete=False)
@@ -191,7 +205,7 @@ def check_backup(node, ask):
 def check_journal(node, ask):
     """A journal has all changes since its last rewrite. RENAME adds a whole key to it, also one of over 1 MB."""
     rewrite(ask)
-    for key in ask("KEYS", "*s:*"):
+    for key in keys(ask):
         ask("RENAME", key, "other")
         ask("RENAME", "other", key)
     assert node.stop() == 0
@@ -212,6 +226,7 @@ def main(file):
         ask = Client(node.port)
         fill(ask)
         fill_compressed(ask)
+        let_fields_expire(ask)
         before = contents(ask)
         check(node, ask)
         assert contents(Client(node.port)) == before
