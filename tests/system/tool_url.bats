@@ -43,8 +43,14 @@ flushes_named()
     flushes_named -h "redis://127.0.0.1:$NAMED" flush
     flushes_named flush -u "valkey://127.0.0.1:$NAMED"
     flushes_named -u "unix://$BATS_TEST_TMPDIR/socket" flush
-    flushes_named -p "$NAMED" -u redis://127.0.0.1 flush # the URL has no port
     flushes_named -s /nonexistent -u "redis://127.0.0.1:$NAMED" flush
+}
+
+# The tool gets a network of its own, because a mistake would lead it to this machine's port 6379.
+@test "a URL without a port keeps that of -p" {
+    unshare -rn true || skip "no network namespace can be made here"
+    run -1 unshare -rn "$CORRAL_BIN/corral" -p "$NAMED" -u redis://127.0.0.1 ping
+    [[ $output == "corral: no node at 127.0.0.1 port $NAMED:"* ]]
 }
 
 @test "the user and the password come from the URL, or from the other options" {
