@@ -48,7 +48,6 @@ struct exchange {
     size_t sent; /* number of bytes of the value that were sent */
     size_t header_bytes;
     bool too_long;
-    bool as_it_is; /* libcurl must not decode the body */
     struct http_head head;
     char error[CURL_ERROR_SIZE];
 };
@@ -166,8 +165,9 @@ static void set_up(struct exchange *e)
     }
     curl.easy_setopt(c, CURLOPT_PROXY, ""); /* ignore proxy settings in the environment */
     /* A value should be what was stored at the origin, not a compressed form of it. Some origins only have
-     * the compressed form, and send it anyway. Then libcurl decompresses it, because this option is set. */
+     * the compressed form, and send it anyway. See content_coding.h for these. */
     curl.easy_setopt(c, CURLOPT_ACCEPT_ENCODING, "identity");
+    curl.easy_setopt(c, CURLOPT_HTTP_CONTENT_DECODING, 0L);
     /* our own timeout comes first */
     curl.easy_setopt(c, CURLOPT_TIMEOUT_MS, (long)e->http->rule->timeout_ms + 1000L);
     curl.easy_setopt(c, CURLOPT_WRITEFUNCTION, on_body);
@@ -268,33 +268,54 @@ static void cancel(struct backend *backend, struct origin_call *call)
 
 /* ---- answers ---- */
 
-/* Many objects have an invalid Content-Encoding, for example "utf-8". libcurl then fails at the first byte of
- * the body. So this function sends the request again, without decoding. Returns true if it did so. */
-static bool ask_as_it_is(struct exchange *e, CURLcode code)
-{
-    if (code != CURLE_BAD_CONTENT_ENCODING || e->head.compressed || e->as_it_is)
-        return false;
-    e->as_it_is = true;
-    e->len = 0;
-    e->header_bytes = 0;
-    e->error[0] = '\0';
-    curl.multi_remove_handle(e->http->multi, e->easy);
-    curl.easy_setopt(e->easy, CURLOPT_HTTP_CONTENT_DECODING, 0L);
-    return curl.multi_add_handle(e->http->multi, e->easy) == CURLM_OK;
-}
-
-/* Returns true if another try of the same request would fail in the same way. */
-static bool is_final(const struct exchange *e, CURLcode code)
-{
-    return e->too_long || code == CURLE_BAD_CONTENT_ENCODING || code == CURLE_URL_MALFORMAT;
-}
+static const char too_long[] = "its answer is longer than max-item-size";
 
 /* Returns true if the answer is complete, or if its header is enough. If the body does not contain a value,
- * it does not matter whether the rest has arrived. */
+ * it does not matter whether the rest has arrived. libcurl reports no error if a header ends too early. */
 static bool is_answered(const struct exchange *e, CURLcode code, long status)
 {
-    return code == CURLE_OK ||
-           (e->head.over && status >= 200 && (status >= 300 || e->call->kind != CALL_GET));
+    return e->head.over && status >= 200 && (code == CURLE_OK || status >= 300 || e->call->kind != CALL_GET);
+}
+
+static struct answer failure(const struct exchange *e, CURLcode code)
+{
+    if (e->too_long)
+        return (struct answer){.kind = ANSWER_REFUSED, .why = too_long};
+    if (code == CURLE_OK)
+        return (struct answer){.kind = ANSWER_FAILED, .why = "the header of its answer is incomplete"};
+    return (struct answer){.kind = code == CURLE_URL_MALFORMAT ? ANSWER_REFUSED : ANSWER_FAILED,
+                           .why = e->error[0] != '\0' ? e->error : curl.easy_strerror(code)};
+}
+
+/* Returns true if the answer says that it has no body. Then there is nothing to decompress. */
+static bool has_no_body(const struct exchange *e, long status)
+{
+    curl_off_t length = -1;
+
+    curl.easy_getinfo(e->easy, CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &length);
+    return status == 204 || length == 0;
+}
+
+/* Replaces the value of the answer by its decompressed form, or the whole answer by a failure. */
+static void decompress(struct exchange *e, struct answer *answer)
+{
+    static const struct answer failures[] = {
+        [DECODED_CUT] = {.kind = ANSWER_FAILED, .why = "its compressed answer is incomplete"},
+        [DECODED_DAMAGED] = {.kind = ANSWER_REFUSED, .why = "its compressed answer is damaged"},
+        [DECODED_TOO_LONG] = {.kind = ANSWER_REFUSED, .why = too_long},
+        [DECODED_UNSUPPORTED] = {.kind = ANSWER_REFUSED, .why = "its Content-Encoding is not supported"},
+        [DECODED_NO_MEMORY] = {.kind = ANSWER_FAILED, .why = "out of memory"}};
+
+    for (unsigned i = e->head.codings_len; i > 0; i--) {
+        enum decoded decoded =
+            content_decode(e->head.codings[i - 1], &e->body, &e->len, e->http->options->max_item_size);
+
+        if (decoded != DECODED) {
+            *answer = failures[decoded];
+            return;
+        }
+        answer->value = (struct slice){e->body, e->len};
+    }
 }
 
 static void finish(struct exchange *e, CURLcode code)
@@ -308,15 +329,12 @@ static void finish(struct exchange *e, CURLcode code)
     curl.easy_getinfo(e->easy, CURLINFO_RESPONSE_CODE, &status);
     if (is_answered(e, code, status)) {
         http_answer_read(&e->head, status, call->kind, body, clock_now(), &answer, why);
-    } else if (ask_as_it_is(e, code)) {
-        return;
     } else {
         http_host_refresh_soon(e->http->host);
-        answer.kind = is_final(e, code) ? ANSWER_REFUSED : ANSWER_FAILED;
-        answer.why = e->too_long           ? "its answer is longer than max-item-size"
-                     : e->error[0] != '\0' ? e->error
-                                           : curl.easy_strerror(code);
+        answer = failure(e, code);
     }
+    if (answer.kind == ANSWER_VALUE && !has_no_body(e, status))
+        decompress(e, &answer);
     call_end(call, &answer);
     exchange_free(e); /* `answer` points into it */
 }

@@ -77,11 +77,21 @@ static void read_retry_after(struct http_head *h, struct slice value)
         h->has_retry_date = http_date_read(value, &h->retry_date);
 }
 
+static void read_codings(struct http_head *h, struct slice list)
+{
+    while (list.len > 0) {
+        enum content_coding coding = content_coding_named(next_word(&list));
+
+        if (coding != CODING_NONE && h->codings_len < HTTP_CODINGS_MAX)
+            h->codings[h->codings_len++] = coding;
+        else if (coding != CODING_NONE)
+            h->codings[HTTP_CODINGS_MAX - 1] = CODING_UNSUPPORTED;
+    }
+}
+
 static void read_field(struct http_head *h, struct slice value)
 {
-    static const char *const no_cache[] = {"no-cache", NULL}, *const any[] = {"*", NULL},
-                             *const codings[] = {"gzip",       "x-gzip", "deflate", "compress",
-                                                 "x-compress", "br",     "zstd",    NULL};
+    static const char *const no_cache[] = {"no-cache", NULL}, *const any[] = {"*", NULL};
     bool first = !h->seen[h->field];
     struct slice only = value;
 
@@ -90,7 +100,7 @@ static void read_field(struct http_head *h, struct slice value)
     case FIELD_CACHE_CONTROL: cache_control_read(&h->control, value); return;
     case FIELD_CACHE_GROUPS: http_tags_read_strings(&h->tags, value); return;
     case FIELD_CACHE_TAG: http_tags_read_names(&h->tags, value); return;
-    case FIELD_CONTENT_ENCODING: h->compressed |= lists(value, codings); return;
+    case FIELD_CONTENT_ENCODING: read_codings(h, value); return;
     case FIELD_PRAGMA: h->no_cache |= lists(value, no_cache); return;
     case FIELD_VARY: h->varies |= lists(value, any); return;
     case FIELD_AGE:
@@ -211,24 +221,39 @@ static bool will_pass(long status)
            status == 429;
 }
 
-/* Returns true if a write is wrong, so that no server will ever accept it. All other codes may describe a
- * state that can change, for example a wrong password, a full disk or a lock. */
-static bool is_wrong(long status)
+/* Returns true if a write must not be sent again, because the server will never accept it, or may have
+ * executed it already. All other codes say that it was not executed, and may describe a state that can
+ * change, for example a wrong password, a full disk or a lock. */
+static bool ends_write(long status)
 {
+    /* Only 307 is both temporary and certain. Many applications send 302 after they have executed a write. */
+    if (status >= 300 && status < 400)
+        return status != 307;
     switch (status) {
     case 400:
     case 405: /* this URL accepts no writes */
+    case 406: /* concerns only the answer, so the write may have been executed */
     case 410:
     case 411:
     case 413: /* the value is too large */
     case 414:
     case 415:
+    case 416:
+    case 417:
     case 422:
+    case 426: /* the server wants another protocol */
+    case 428: /* it wants a condition */
     case 431:
     case 501:
     case 505: return true;
     default: return false;
     }
+}
+
+/* After a write, 303 only says where its result can be read (RFC 9110 section 15.4.4). */
+static bool is_success(long status, enum call_kind kind)
+{
+    return (status >= 200 && status < 300) || (status == 303 && kind != CALL_GET);
 }
 
 enum { NO_ROOM = 507 }; /* the server has no space for writes, but still answers reads */
@@ -239,7 +264,7 @@ static enum answer_kind refusal(long status, enum call_kind kind)
         return ANSWER_NOT_NOW;
     if (will_pass(status))
         return ANSWER_FAILED;
-    return kind == CALL_GET || is_wrong(status) ? ANSWER_REFUSED : ANSWER_NOT_NOW;
+    return kind == CALL_GET || ends_write(status) ? ANSWER_REFUSED : ANSWER_NOT_NOW;
 }
 
 static bool is_absent(long status)
@@ -271,7 +296,7 @@ void http_answer_read(const struct http_head *h, long status, enum call_kind kin
     const char *more = kind == CALL_GET ? no_value(status) : NULL;
 
     *answer = (struct answer){.kind = refusal(status, kind), .only_this = status != NO_ROOM, .why = why};
-    if (status >= 200 && status < 300 && more == NULL) {
+    if (is_success(status, kind) && more == NULL) {
         answer->kind = kind == CALL_GET ? ANSWER_VALUE : ANSWER_DONE;
         answer->existed = kind == CALL_DELETE;
         answer->value = body;

@@ -9,6 +9,7 @@
 
 #include "server/origin/backend.h"
 #include "server/origin/http/cache_control.h"
+#include "server/origin/http/content_coding.h"
 #include "server/origin/http/http_tags.h"
 
 enum http_field {
@@ -26,6 +27,8 @@ enum http_field {
     FIELDS
 };
 
+enum { HTTP_CODINGS_MAX = 4 };
+
 /* The part of the header that was already received. Zeros mean that there is none. */
 struct http_head {
     bool has_password;     /* the request contained a password; set it before the first line */
@@ -38,9 +41,10 @@ struct http_head {
     bool has_date, has_expires, has_retry_date; /* these dates are valid */
     int64_t date, expires, retry_date;
     int64_t retry_after_s;
-    bool no_cache;   /* from the header Pragma */
-    bool varies;     /* the answer depends on more than the URL */
-    bool compressed; /* the body is compressed */
+    bool no_cache;                                 /* from the header Pragma */
+    bool varies;                                   /* the answer depends on more than the URL */
+    enum content_coding codings[HTTP_CODINGS_MAX]; /* in the order in which the body was compressed */
+    unsigned codings_len;
 };
 
 /* Reads one received line. A status line begins a new header, because the one before belonged to "100

@@ -1,4 +1,4 @@
-/* test_http.c - the names of HTTP origins. The node looks them up, and tells libcurl the addresses. */
+/* test_http.c - requests to HTTP origins: how their names are looked up, and which answers are complete. */
 #include "config.h"
 #ifdef CORRAL_CURL
 #include "tests/unit/server/origin/servers.h"
@@ -97,6 +97,85 @@ static void nobody_waits_for_a_silent_name_server(void **state)
     sem_wait(&silenced);
 }
 
+/* ---- incomplete answers ---- */
+
+#define BYTES(text)                                                                                          \
+    {                                                                                                        \
+        (const uint8_t *)(text), sizeof(text) - 1                                                            \
+    }
+
+/* Sends an answer that ends with the connection. */
+static void answer_ends(int listener, const char *header, struct slice body, enum answer_kind kind,
+                        const char *said)
+{
+    struct wanted w;
+    int fd;
+
+    want(&w, CALL_GET, "a");
+    fd = accept_from(listener);
+    hears_text(fd, "GET /a HTTP/1.1\r\n");
+    says(fd, header);
+    assert_int_equal(send(fd, body.data, body.len, MSG_NOSIGNAL), body.len);
+    shutdown(fd, SHUT_WR);
+    ends(&w, kind, said);
+    close(fd);
+}
+
+static void an_incomplete_header_is_a_failure(void **state)
+{
+    static const char *const headers[] = {"HTTP/1.1 200 OK\r\n", "HTTP/1.1 404 Not Found\r\nServer: x\r\n",
+                                          "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 OK\r\nCache-Con"};
+    int listener = listen_at("127.0.0.1");
+    (void)state;
+    use("* http://127.0.0.1:%d/{key}", MAX_WAIT_MS);
+    for (size_t i = 0; i < sizeof headers / sizeof *headers; i++)
+        answer_ends(listener, headers[i], slice_of(""), ANSWER_FAILED,
+                    "the header of its answer is incomplete");
+    close(listener);
+}
+
+static void a_compressed_body_is_a_value_only_if_it_is_complete(void **state)
+{
+    static const struct {
+        const char *coding;
+        struct slice body;
+    } forms[] = {
+        {"gzip", BYTES("\x1f\x8b\x08\x00\x00\x00\x00\x00\x02\x03\x2b\x49\x4d\x54\x28\xc1\x83\x01"
+                       "\x49\x8d\xa0\x41\x20\x00\x00\x00")},
+        {"deflate", BYTES("\x78\x9c\x2b\x49\x4d\x54\x28\xc1\x83\x01\xb6\x88\x0a\xd1")},
+        {"deflate", BYTES("\x2b\x49\x4d\x54\x28\xc1\x83\x01")},
+#ifdef CORRAL_ZSTD
+        {"zstd", BYTES("\x28\xb5\x2f\xfd\x04\x58\x55\x00\x00\x20\x74\x65\x61\x20\x01\x00\x33\x8e"
+                       "\x08\x35\x38\x10\x2b")},
+#endif
+        {"br", BYTES("\x1b\x1f\x00\x00\xa4\x41\xc2\xca\xe8\x04\x19\x01\xf8\x04")},
+        {"deflate, identity, br",
+         BYTES("\x8b\x06\x80\x78\x9c\x2b\x49\x4d\x54\x28\xc1\x83\x01\xb6\x88\x0a\xd1\x03")},
+    };
+    int listener = listen_at("127.0.0.1");
+    char header[128];
+
+    (void)state;
+    use("* http://127.0.0.1:%d/{key}", MAX_WAIT_MS);
+    for (size_t i = 0; i < sizeof forms / sizeof *forms; i++) {
+        struct slice body = forms[i].body;
+
+        snprintf(header, sizeof header, "HTTP/1.1 200 OK\r\nContent-Encoding: %s\r\n\r\n", forms[i].coding);
+        answer_ends(listener, header, body, ANSWER_VALUE, "tea tea tea tea tea tea tea tea ");
+        while (body.len-- > 0)
+            answer_ends(listener, header, body, ANSWER_FAILED, "its compressed answer is incomplete");
+    }
+    answer_ends(listener, "HTTP/1.1 200 OK\r\nContent-Encoding: br\r\n\r\n",
+                (struct slice)BYTES("\x1b\xe8\x03\x00\x24\xf0\xa2\xb1\x40\x44\x03"), ANSWER_REFUSED,
+                "its answer is longer than max-item-size");
+    answer_ends(listener, "HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\n\r\n",
+                slice_of("\x1f\x8b plain text"), ANSWER_REFUSED, "its compressed answer is damaged");
+    answer_ends(listener,
+                "HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nContent-Length: 0\r\nConnection: close\r\n\r\n",
+                slice_of(""), ANSWER_VALUE, "");
+    close(listener);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, open_all, close_all)
@@ -105,6 +184,8 @@ int main(void)
         TEST(a_name_that_has_moved_is_followed),
         TEST(a_name_that_nobody_knows_is_an_error),
         TEST(nobody_waits_for_a_silent_name_server),
+        TEST(an_incomplete_header_is_a_failure),
+        TEST(a_compressed_body_is_a_value_only_if_it_is_complete),
     };
 
     if (backend_http_missing() != NULL)

@@ -215,7 +215,7 @@ static void is(enum call_kind call, long status, enum answer_kind kind, const ch
 
 static void statuses_of_reads(void **state)
 {
-    static const long refused[] = {300, 301, 304, 307, 400, 401, 403, 405, 406, 414, 416, 451, 501, 505},
+    static const long refused[] = {300, 301, 303, 304, 307, 400, 401, 403, 405, 406, 414, 416, 451, 501, 505},
                       failed[] = {408, 425, 429, 500, 502, 503, 504, 507, 520, 599};
     char text[64];
 
@@ -240,7 +240,7 @@ static void statuses_of_reads(void **state)
 
 static void statuses_of_writes(void **state)
 {
-    static const long good[] = {200, 201, 202, 204, 205};
+    static const long good[] = {200, 201, 202, 204, 205, 303};
 
     (void)state;
     for (size_t i = 0; i < sizeof good / sizeof *good; i++) {
@@ -253,11 +253,13 @@ static void statuses_of_writes(void **state)
     is(CALL_SET, 503, ANSWER_FAILED, "it answered with status 503");
 }
 
-/* Clients already have the reply to such a write. So the node repeats it until the error is over. */
+/* Clients already have the reply to such a write. So the node repeats it until the error is over, unless
+ * the origin may have executed it. */
 static void only_wrong_writes_are_given_up(void **state)
 {
-    static const long wrong[] = {400, 405, 410, 411, 413, 414, 415, 422, 431, 501, 505},
-                      states[] = {302, 307, 401, 402, 403, 404, 407, 409, 412, 421, 423, 424, 451};
+    static const long wrong[] = {300, 301, 302, 304, 305, 308, 400, 405, 406, 410, 411,
+                                 413, 414, 415, 416, 417, 422, 426, 428, 431, 501, 505},
+                      states[] = {307, 401, 402, 403, 404, 407, 409, 412, 421, 423, 424, 451};
     char text[64];
 
     (void)state;
