@@ -34,21 +34,42 @@ static char unescape(const char **at)
     return c; /* a quote, a backslash or any other character stands for itself */
 }
 
+static bool ends_word(char c)
+{
+    return c == '\0' || isspace((unsigned char)c);
+}
+
+/* Returns true if the quote at `at` is closed at the end of a word. */
+static bool is_closed(const char *at)
+{
+    char quote = *at++;
+
+    for (; *at != '\0' && *at != quote; at++)
+        at += *at == '\\' && (quote == '"' ? at[1] != '\0' : at[1] == quote);
+    return *at == quote && ends_word(at[1]);
+}
+
 /* Reads one word at *at, and writes it to the same memory, because it never becomes longer. Returns NULL if a
- * quote is not closed, or if the word would contain a zero byte; *why is then the reason. */
+ * quote is not closed, or if the word would contain a zero byte; *why is then the reason.
+ *
+ * A quote may begin inside a word, as in >"secret". If such a quote is not closed, redis refuses the line.
+ * Here it is an ordinary character then, so that passwords like it's need no quotes. */
 static char *take_word(const char **at, char *to, const char **why)
 {
+    const char *first = *at;
     char *word = to;
     char quote = '\0';
 
-    if (**at == '"' || **at == '\'')
-        quote = *(*at)++;
-    while (quote != '\0' ? **at != quote : **at != '\0' && !isspace((unsigned char)**at)) {
+    while (quote != '\0' ? **at != quote : !ends_word(**at)) {
         char c = **at;
 
         if (c == '\0') {
             *why = "a quote is not closed";
             return NULL;
+        }
+        if (quote == '\0' && (c == '"' || c == '\'') && (*at == first || is_closed(*at))) {
+            quote = *(*at)++;
+            continue;
         }
         *at += 1;
         if (quote == '"' && c == '\\' && **at != '\0') {
@@ -64,7 +85,7 @@ static char *take_word(const char **at, char *to, const char **why)
     }
     if (quote != '\0') {
         *at += 1;
-        if (**at != '\0' && !isspace((unsigned char)**at)) {
+        if (!ends_word(**at)) {
             *why = "a space must follow a closing quote";
             return NULL;
         }

@@ -352,6 +352,21 @@ static void some_arguments_ask_for_a_text(void **state)
     assert_int_equal(PARSE("--sample-config"), OPTIONS_SHOW_SAMPLE);
 }
 
+static void a_quote_may_begin_inside_a_word(void **state)
+{
+    static const char *const words[][2] = {
+        {"a\"b c\\x41\\\"\"", "ab cA\""}, {">'it\\'s'", ">it's"}, {"a\"\"", "a"},
+        {"a\"it's\"", "ait's"},           {"it's", "it's"},       {"a\"b\"c", "a\"b\"c"}};
+    char line[64];
+
+    (void)state;
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
+        snprintf(line, sizeof line, "requirepass %s\n", words[i][0]);
+        assert_true(load(line));
+        assert_string_equal(o.requirepass, words[i][1]);
+    }
+}
+
 static void a_file_sets_options(void **state)
 {
     (void)state;
@@ -724,6 +739,7 @@ int main(void)
         TEST(what_clients_are_told_is_a_name_or_an_address),
         TEST(some_arguments_ask_for_a_text),
         TEST(a_file_sets_options),
+        TEST(a_quote_may_begin_inside_a_word),
         TEST(a_file_says_what_is_wrong_and_where),
         TEST(the_command_line_wins_over_the_file),
         TEST(the_sample_with_all_marks_removed_is_the_default),
