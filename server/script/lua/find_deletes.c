@@ -178,6 +178,8 @@ static void push_globals(lua_State *lua)
     lua_setfield(lua, -2, "math");
     push_strict_table(lua);
     luaL_register(lua, NULL, redis);
+    lua_pushvalue(lua, -1);
+    lua_setfield(lua, -3, "server"); /* the name that Valkey uses */
     lua_setfield(lua, -2, "redis");
 }
 

@@ -3,7 +3,8 @@ from machine import sleep
 
 SETUP = {"options": {"keep": "kept:*"}}
 DELETE = "return redis.call('del', KEYS[1])"
-REPEATED = [DELETE, "#!lua\n" + DELETE, "redis.pcall('UNLINK', KEYS[1]) return redis.call('get', KEYS[1])",
+REPEATED = [DELETE, "#!lua\n" + DELETE, DELETE.replace("redis", "server"),
+            "redis.pcall('UNLINK', KEYS[1]) return redis.call('get', KEYS[1])",
             "local n = 0 for _, key in ipairs{'other', KEYS[1]} do n = n + redis.call('DEL', key) end return n",
             "for i = 1, #KEYS, 100 do redis.call('del', unpack(KEYS, i, math.min(i + 99, #KEYS))) end"]
 NOT_REPEATED = [form % DELETE for form in (
@@ -16,7 +17,7 @@ DELETE_LISTED = "local keys = redis.call('smembers', KEYS[1]) redis.call('del', 
 LIBRARY = """#!lua name=cache
 local function forget(keys) return redis.call('del', keys[1]) end
 redis.register_function('forget', forget)
-redis.register_function{function_name = 'drop', callback = forget}
+server.register_function{function_name = 'drop', callback = forget}
 redis.register_function('look', function(keys) return 1 end)"""
 
 
