@@ -42,17 +42,41 @@ static int raise(lua_State *lua, const char *text)
 
 /* ---- redis.call() and redis.pcall() ---- */
 
-/* Writes a number with 17 digits like redis, so that no precision is lost. */
+enum { NUMBER_TEXT_MAX = 40 };
+
+/* Like redis 7.4, writes a huge whole number with as few digits as identify it, followed by up to seven zeros
+ * or else by an exponent. Returns the length. */
+static int write_huge(char text[NUMBER_TEXT_MAX], double v)
+{
+    enum { DECIMALS_MAX = 16, ZEROS_MAX = 7 };
+    int decimals = -1, len, zeros;
+    char *point;
+
+    do
+        len = snprintf(text, NUMBER_TEXT_MAX, "%.*e", ++decimals, v);
+    while (decimals < DECIMALS_MAX && strtod(text, NULL) != v);
+    zeros = (int)strtol(strchr(text, 'e') + 1, NULL, 10) - decimals;
+    if (zeros > ZEROS_MAX)
+        return len;
+    point = strchr(text, '.');
+    memmove(point, point + 1, (size_t)decimals);
+    memset(point + decimals, '0', (size_t)zeros);
+    return (int)(point - text) + decimals + zeros;
+}
+
+/* Writes a number so that no precision is lost, and a whole one so that commands read it as an integer. */
 static void make_text(lua_State *lua, int at)
 {
     lua_Number v = lua_tonumber(lua, at);
-    char text[40];
+    char text[NUMBER_TEXT_MAX];
     int len;
 
-    if (v == floor(v) && fabs(v) < 1e15)
+    if (v != floor(v) || isinf(v))
+        len = snprintf(text, sizeof text, "%.17g", v);
+    else if (fabs(v) <= 0x1p62)
         len = (int)i64_to_text((uint8_t *)text, (int64_t)v);
     else
-        len = snprintf(text, sizeof text, "%.17g", v);
+        len = write_huge(text, v);
     lua_pushlstring(lua, text, (size_t)len);
     lua_replace(lua, at);
 }
