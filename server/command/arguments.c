@@ -3,6 +3,7 @@
 #include "server/base/racy.h"
 #include "server/collection/collection.h"
 #include "server/herd/refresh.h"
+#include "server/origin/origins.h"
 
 static bool reply_bad_expiry(struct exec *x, const char *command)
 {
@@ -103,9 +104,21 @@ bool peek_at_key(struct exec *x, const struct key *key, bool used, struct store_
     return status != PEEK_MISS && state_exists(found->state) && !(timed && key_is_spent(x, key));
 }
 
+/* A value that an origin has given to this request without storing it looks like one that expires now. */
+static bool look_at_origin(struct exec *x, const struct key *key, struct store_peek *found)
+{
+    struct origin_loaded loaded;
+
+    if (x->origin_findings == NULL || !origins_instead(x, key, &loaded))
+        return false;
+    *found = (struct store_peek){.len = (uint32_t)loaded.value.len, .expires = x->now};
+    blob_unpin(&loaded.blob);
+    return true;
+}
+
 bool look_at_key(struct exec *x, const struct key *key, bool used, struct store_peek *found)
 {
-    bool hit = peek_at_key(x, key, used, found);
+    bool hit = peek_at_key(x, key, used, found) || look_at_origin(x, key, found);
 
     count_lookup(x, hit, found->expired);
     if (hit)

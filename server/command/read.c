@@ -8,7 +8,7 @@ bool read_instead(struct exec *x, const struct key *key, const struct value_form
     struct store_peek peek = {0};
     struct origin_loaded loaded;
 
-    if (!x->origin_may_answer || !origins_instead(x, key, &loaded))
+    if (x->origin_findings == NULL || !origins_instead(x, key, &loaded))
         return false;
     peek.blob = loaded.blob;
     peek.value = loaded.value.data;
@@ -44,6 +44,8 @@ enum read_absent read_missed(struct exec *x, const struct key *key, const struct
 {
     struct store_edit edit;
 
+    if (x->session->parked == PARK_ASKING) /* this key or an earlier one has to be loaded first */
+        return ABSENT_MISSED;
     switch (reads_missed(x, key, &edit)) {
     case PROTECT_MISS:
     case PROTECT_PARKED: return ABSENT_MISSED;

@@ -28,7 +28,7 @@ enum value_read {
 
 /* ---- when there is no value to show ---- */
 
-/* If x->origin_may_answer is set, gets the value of a missing key from its origin. Returns true if the reply
+/* If x->origin_findings is set, gets the value of a missing key from its origin. Returns true if the reply
  * was written. */
 bool read_instead(struct exec *x, const struct key *key, const struct value_form *form, const void *arg);
 enum read_absent { ABSENT_MISSED, ABSENT_ANSWERED, ABSENT_RETRY };
@@ -96,8 +96,9 @@ read_value(struct exec *x, const struct key *key, const struct value_form *form,
             if (state_is_typed(peek.state))
                 return READ_OTHER_KIND;
         }
-        absent = x->origin_may_answer && read_instead(x, key, form, arg) ? ABSENT_ANSWERED
-                                                                         : read_missed(x, key, form, arg);
+        absent = x->origin_findings != NULL && read_instead(x, key, form, arg)
+                     ? ABSENT_ANSWERED
+                     : read_missed(x, key, form, arg);
         if (expired)
             read_note_expired(x);
         if (absent != ABSENT_RETRY)

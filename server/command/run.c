@@ -18,6 +18,7 @@
 #include "server/journal/core/journal.h"
 #include "server/journal/core/recording.h"
 #include "server/net/group_io.h"
+#include "server/origin/origins.h"
 #include "server/push/events.h"
 #include "server/push/monitor.h"
 #include "server/push/park.h"
@@ -374,8 +375,10 @@ void command_run_queued(struct exec *x, const struct command *command, struct re
 
     x->db = server_db(x->server, x->session->db);
     session_doing(x->session, command->name);
-    if (modes != 0)
+    if (modes == 0)
+        command_run(x, command, rq);
+    else if (!(modes & SERVER_ORIGINS) || origins_admit_step(x, command, rq))
         command_run_observed(x, command, rq, modes);
     else
-        command_run(x, command, rq);
+        x->errors = 0; /* this is not an error of EXEC or of the script */
 }

@@ -7,6 +7,24 @@
 
 #include "server/base/racy.h"
 
+enum peek_status value_peek(struct exec *x, const struct key *key, struct store_peek *peek)
+{
+    enum peek_status status = exec_peek(x, key, peek);
+    struct origin_loaded loaded;
+
+    if (__builtin_expect(x->origin_findings == NULL, 1))
+        return status;
+    while (status == PEEK_HIT && !state_exists(peek->state) && !store_peek_ok(peek))
+        status = exec_peek(x, key, peek);
+    if ((status != PEEK_MISS && state_exists(peek->state)) || !origins_instead(x, key, &loaded))
+        return status;
+    if (status == PEEK_BLOB)
+        blob_unpin(&peek->blob);
+    *peek = (struct store_peek){
+        .value = loaded.value.data, .len = (uint32_t)loaded.value.len, .blob = loaded.blob};
+    return PEEK_BLOB;
+}
+
 /* Call this after a peek that has found an item. Counts a hit or a miss, and replies with an error if the
  * item is not a string. */
 static enum value_found found_as(struct exec *x, uint8_t state)
@@ -25,7 +43,7 @@ enum value_found value_visit(struct exec *x, const struct key *key, value_visito
     struct store_peek peek;
 
     for (;;) {
-        switch (exec_peek(x, key, &peek)) {
+        switch (value_peek(x, key, &peek)) {
         case PEEK_HIT:
             visit(arg, (struct slice){peek.value, peek.len});
             if (!store_peek_ok(&peek))
@@ -64,7 +82,7 @@ enum value_found value_hold(struct exec *x, const struct key *key, struct held_v
 
     *held = (struct held_value){0};
     for (;;) {
-        switch (exec_peek(x, key, &peek)) {
+        switch (value_peek(x, key, &peek)) {
         case PEEK_HIT:
             if (!copy_value(held, &peek)) {
                 value_release(held);

@@ -13,6 +13,10 @@ enum value_found {
     VALUE_NO_MEMORY /* there is no memory for a copy of the value */
 };
 
+/* Like exec_peek(). But if the key has no value here, returns the one that its origin has given to this
+ * request without storing it. */
+enum peek_status value_peek(struct exec *x, const struct key *key, struct store_peek *peek);
+
 /* Passes the value of a key to `visit`, and counts a hit or a miss. A writer may change the value at the same
  * time. So the visitor must read it only with the functions of base/racy.h, and may be called again from the
  * start. Its results are valid only if value_visit() returns VALUE_FOUND. */

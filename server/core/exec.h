@@ -19,6 +19,7 @@ struct command;
 struct several_keys;
 struct gather;
 struct asked;
+struct origin_findings;
 
 struct exec {
     struct server *server;
@@ -39,7 +40,6 @@ struct exec {
     bool alone;    /* an atomic request runs, so no other worker uses its keys; see gate.h */
     bool claims;   /* with `alone`: the gate is not closed, so it may only use the keys that it has claimed */
     bool declares; /* each request of this batch has to declare its keys: GATE_DECLARE */
-    bool origin_may_answer; /* origins_instead() may know a reply for missing keys; see origin/origins.h */
     /* If this read misses a key that has an origin, it waits (PARK_ASKING) and is executed again. */
     bool park_on_origin_miss;
     bool scripted; /* called by a script */
@@ -66,6 +66,9 @@ struct exec {
     struct several_keys *several_keys;
     /* The replies of other nodes that take part in the request, see remote/plan.h; else NULL. */
     struct gather *gathered;
+    /* Set while a request runs whose keys were loaded from their origins, see origin/findings.h; else NULL.
+     */
+    struct origin_findings *origin_findings;
     uint32_t writes;      /* counts some writes, to note a part of them; see herd/protect.h */
     uint64_t reloader;    /* with `woken`: the client that reloads a key, or 0; see herd/loads/reload.h */
     struct blob *backing; /* the blob that contains the request's bytes, or NULL */

@@ -5,6 +5,8 @@
 
 #include "server/core/state.h"
 #include "server/herd/herd.h"
+#include "server/origin/findings.h"
+#include "server/origin/old_values.h"
 #include "server/origin/origins_inside.h"
 
 uint32_t origins_lease_ms(const struct origin *o)
@@ -111,47 +113,86 @@ bool origins_ask(struct exec *x, const struct key *key)
 
 /* ---- values for keys that are missing ---- */
 
-static bool give_stale(struct exec *x, const struct key *key, struct origin_loaded *loaded)
+bool origins_may_have(struct exec *x, const struct key *key)
 {
-    struct store_edit edit;
-    bool stale;
+    struct store_peek peek;
 
-    store_edit_begin(x->store, x->local, key, x->now, &edit);
-    stale = lease_state(&edit) == LEASE_STALE;
-    if (stale && edit.blob != NULL) {
-        blob_pin(edit.blob);
-        *loaded =
-            (struct origin_loaded){.blob = edit.blob, .value = store_edit_value(&edit), .flags = edit.flags};
-    } else if (stale && (loaded->blob = blob_new(store_edit_value(&edit).len)) != NULL) {
-        if (store_edit_value(&edit).len > 0)
-            memcpy(loaded->blob->data, store_edit_value(&edit).data, store_edit_value(&edit).len);
-        loaded->value = (struct slice){loaded->blob->data, store_edit_value(&edit).len};
-        loaded->flags = edit.flags;
-    } else {
-        stale = false;
-    }
-    store_edit_end(&edit);
-    return stale;
+    if (!(atomic_load_explicit(&x->server->modes, memory_order_relaxed) & SERVER_ORIGINS) ||
+        findings_get(x->origin_findings, key, NULL) == FINDING_ABSENT)
+        return false;
+    if (origins_look(x, key, &peek) && ((peek.state & ITEM_NEGATIVE) || state_is_typed(peek.state)))
+        return false;
+    return origins_has(x, key_slice(key));
 }
 
 bool origins_instead(struct exec *x, const struct key *key, struct origin_loaded *loaded)
 {
-    struct origins *os = x->server->origins;
-    struct outcome outcome;
-    struct slice name = {key->data, key->len};
-    struct origin *o = origins_match(os, name);
-    bool kept;
-
-    if (o == NULL)
-        return false;
-    origin_unpin(&o);
-    pthread_mutex_lock(&os->lock);
-    kept = outcomes_get(os->outcomes, key->db, name, origin_ticks_ms(), &outcome);
-    pthread_mutex_unlock(&os->lock);
-    if (kept && outcome.kind == OUTCOME_VALUE) {
-        *loaded = (struct origin_loaded){.blob = outcome.value,
-                                         .value = {outcome.value->data, outcome.value->capacity}};
+    if (findings_get(x->origin_findings, key, loaded) == FINDING_VALUE)
         return true;
+    /* A request that runs alone has checked its keys just now, and no other client can have removed them. */
+    if (!x->alone && origins_may_have(x, key)) {
+        origins_forget(x->server->origins, key);
+        x->session->parked = PARK_ASKING;
     }
-    return give_stale(x, key, loaded);
+    return false;
+}
+
+bool origins_look(struct exec *x, const struct key *key, struct store_peek *peek)
+{
+    enum peek_status status;
+
+    do
+        status = store_look(x->store, x->local, key, x->now, false, peek);
+    while (status == PEEK_HIT && !store_peek_ok(peek));
+    return status != PEEK_MISS;
+}
+
+/* ---- commands of transactions and scripts ---- */
+
+static bool is_in_store(struct exec *x, const struct key *key)
+{
+    struct store_peek peek;
+
+    return origins_look(x, key, &peek) && state_exists(peek.state);
+}
+
+static bool are_loaded(struct exec *x, const struct command *command, const struct request *rq)
+{
+    struct old_values old = old_values_of(x, command, rq);
+    uint8_t room[COMMAND_KEY_ROOM];
+    struct key key;
+
+    for (uint32_t n = 0; old.need != NEEDS_EXPIRY && n < keys_count(old.keys); n++) {
+        if (!old_values_key(x, command, rq, keys_word(old.keys, n), room, &key) || is_in_store(x, &key) ||
+            (old.need == NEEDS_ANY_VALUE && findings_get(x->origin_findings, &key, NULL) == FINDING_VALUE))
+            continue;
+        if (origins_may_have(x, &key))
+            return false;
+    }
+    return true;
+}
+
+/* If a command removes a key, the later commands of the same request must find it missing. */
+static void note_removals(struct exec *x, const struct command *command, const struct request *rq)
+{
+    struct key_words keys = command_keys(command, rq);
+    uint8_t room[COMMAND_KEY_ROOM];
+    struct key key;
+
+    for (uint32_t n = 0; n < keys_count(keys); n++) {
+        if (old_values_key(x, command, rq, keys_word(keys, n), room, &key) &&
+            origins_has(x, key_slice(&key)) && (command->writes == WRITES_DELETE || is_in_store(x, &key)))
+            (void)findings_add(x->origin_findings, &key, FINDING_ABSENT); /* or else they are refused */
+    }
+}
+
+bool origins_admit_step(struct exec *x, const struct command *command, const struct request *rq)
+{
+    if (command_is_script(command))
+        return true; /* each of its commands is a step */
+    if (!are_loaded(x, command, rq))
+        return reply_error(x, "ORIGIN a key is not cached, and could not be loaded for this command");
+    if (x->origin_findings != NULL && (command->flags & CMD_WRITE))
+        note_removals(x, command, rq);
+    return true;
 }

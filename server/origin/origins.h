@@ -54,7 +54,7 @@ static inline void origins_hit(struct exec *x, const struct key *key, const stru
         origins_hit_slow(x, key, peek);
 }
 
-/* ---- for handlers, if x->origin_may_answer is set ---- */
+/* ---- for handlers, if x->origin_findings is set ---- */
 
 /* The value with which to answer although the key is missing: either a value that must not be kept, or an
  * expired value whose origin fails. `blob` is pinned for the caller, and contains exactly the value. */
@@ -63,7 +63,20 @@ struct origin_loaded {
     struct slice value;
     uint32_t flags;
 };
+/* Call it if a key is missing. Returns true if there is such a value. If the key has been removed since it
+ * was loaded, sets PARK_ASKING, so that the reply is discarded and the request begins again. */
 bool origins_instead(struct exec *x, const struct key *key, struct origin_loaded *loaded);
+
+/* ---- for requests that cannot wait for an origin ---- */
+
+/* Call it if a key is missing. Returns true if it has an origin, and nothing says that the origin lacks it.
+ */
+bool origins_may_have(struct exec *x, const struct key *key);
+/* Call it before each command of a transaction or script, while SERVER_ORIGINS is set. Returns false, after
+ * an error reply, if the command would read a key that is not loaded. */
+bool origins_admit_step(struct exec *x, const struct command *command, const struct request *rq);
+
+/* ---- for drops of groups ---- */
 
 /* Returns how long it can take to load a value with tags. 0 means that no origin returns tags. */
 span origins_tagged_span(struct server *server);

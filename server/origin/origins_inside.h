@@ -61,6 +61,9 @@ void origins_submit(struct fetch *fetch, uint64_t token);
 void origins_forget(struct origins *origins, const struct key *key);
 void origins_wake_thread(struct origins *origins);
 
+/* Looks up a key without counting a hit. Returns false if the store has no item for it, in any state. */
+bool origins_look(struct exec *x, const struct key *key, struct store_peek *peek);
+
 /* Returns how long the lease for a key of this origin has to last. */
 uint32_t origins_lease_ms(const struct origin *o);
 

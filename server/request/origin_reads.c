@@ -4,7 +4,10 @@
  * to an origin, they are loaded, all at the same time. The request waits for one of them after the other,
  * and checks all keys again each time. If a key cannot be loaded, the expired value is returned during its
  * grace. If there is none, the whole request gets an error, because a null would mean that the key does
- * not exist. */
+ * not exist.
+ *
+ * EXEC loads the keys of all its queued requests. A script loads its declared keys. It can load further ones
+ * until its first write, because it can start again until then. */
 #include "server/request/origin_reads.h"
 
 #include <stdio.h>
@@ -14,24 +17,31 @@
 #include "protocol/memcache_text.h"
 #include "server/base/check.h"
 #include "server/core/state.h"
+#include "server/core/transaction.h"
 #include "server/command/memcache/memcache.h"
 #include "server/command/memcache/memcache_edit.h"
+#include "server/command/run.h"
 #include "server/herd/herd.h"
+#include "server/nodes/remote/gather/split_transaction.h"
 #include "server/origin/grace.h"
+#include "server/origin/old_values.h"
 #include "server/origin/origins_inside.h"
 #include "server/origin/writes.h"
 #include "server/push/park.h"
 #include "server/request/guard.h"
 #include "server/request/origin_writes.h"
+#include "server/store/eviction/own_writes.h"
 
 enum { TEXT_MAX = 300 };
 
 /* The result for the keys of one request. */
 struct reading {
     struct exec *x;
-    bool waits;         /* the request waits for a fetch: herd_wait_held() was called */
-    bool failed;        /* a key could not be loaded, and there is no expired value */
-    char why[TEXT_MAX]; /* the reason, if `failed` is set */
+    enum old_value_need need; /* of the current command */
+    bool is_split;            /* other nodes execute a part of the transaction */
+    bool waits;               /* the request waits for a fetch: herd_wait_held() was called */
+    bool failed;              /* a key could not be loaded, and there is no expired value */
+    char why[TEXT_MAX];       /* the reason, if `failed` is set */
 };
 
 /* ---- keys that exist ---- */
@@ -42,22 +52,22 @@ static bool is_stale(const struct store_edit *e)
 }
 
 /* Returns true if the handler can use this item as it is. */
-static bool is_settled(const struct exec *x, const struct store_peek *peek)
+static bool is_settled(const struct reading *r, uint8_t state)
 {
-    if (peek->state & ITEM_PENDING)
-        return false;
-    return x->session->dialect == DIALECT_MEMCACHE || (peek->state & ITEM_STALE) == 0;
+    bool is_memcached = r->x->session->dialect == DIALECT_MEMCACHE;
+
+    if (state & ITEM_PENDING) /* the client that has created such an item may fill it with `cas` */
+        return is_memcached && r->need == NEEDS_STORED_VALUE && lease_is_vivified(state);
+    return is_memcached || (state & ITEM_STALE) == 0;
 }
 
-static bool has_stale(struct exec *x, const struct key *key)
+/* Returns true if the handler will get the stale value of this edit. */
+static bool serve_stale(struct reading *r, struct store_edit *edit, struct origin *o)
 {
-    struct store_edit edit;
-    bool stale;
-
-    store_edit_begin(x->store, x->local, key, x->now, &edit);
-    stale = is_stale(&edit);
-    store_edit_end(&edit);
-    return stale;
+    if (r->need == NEEDS_STORED_VALUE || !is_stale(edit) || !findings_add_stale(r->x->origin_findings, edit))
+        return false;
+    origin_count(o, stale_served);
+    return true;
 }
 
 /* ---- errors ---- */
@@ -67,16 +77,38 @@ static bool has_stale(struct exec *x, const struct key *key)
 static void fail(struct reading *r, const struct key *key, struct origin *o, const char *why)
 {
     struct exec *x = r->x;
+    struct store_edit edit;
+    bool is_served;
 
-    if (has_stale(x, key)) {
-        x->origin_may_answer = true;
-        origin_count(o, stale_served);
+    store_edit_begin(x->store, x->local, key, x->now, &edit);
+    is_served = serve_stale(r, &edit, o);
+    store_edit_end(&edit);
+    if (is_served) {
         herd_note_stale_served(x, key_slice(key));
         return;
     }
     if (!r->failed)
         snprintf(r->why, sizeof r->why, "%.120s: %.160s", o->rule.shown, why);
     r->failed = true;
+}
+
+static void note_absent(struct reading *r, const struct key *key, struct origin *o)
+{
+    if (!findings_add(r->x->origin_findings, key, FINDING_ABSENT))
+        fail(r, key, o, "out of memory");
+}
+
+/* Takes over the pin of a value that was loaded, but not stored. */
+static void note_value(struct reading *r, const struct key *key, struct origin *o, struct blob *value)
+{
+    struct origin_loaded loaded = {.blob = value, .value = {value->data, value->capacity}};
+
+    if (r->need == NEEDS_STORED_VALUE) {
+        blob_unpin(&value);
+        fail(r, key, o, "its value could not be cached, which this command needs");
+    } else if (!findings_add_value(r->x->origin_findings, key, loaded)) {
+        fail(r, key, o, "out of memory");
+    }
 }
 
 /* ---- loading ---- */
@@ -93,24 +125,17 @@ static bool wait_for(struct reading *r, const struct store_edit *edit, struct or
 
 enum taken { TAKEN_SETTLED, TAKEN_GRANTED, TAKEN_HELD, TAKEN_NO_PLACE, TAKEN_NO_ROOM, TAKEN_NO_WAITING };
 
-/* The expired value may still be returned, while one request loads the new one. */
-static enum taken revalidate(struct reading *r, struct store_edit *edit, struct origin *o, uint64_t *token)
-{
-    r->x->origin_may_answer = true;
-    origin_count(o, stale_served);
-    return herd_take_for(r->x, edit, origins_lease_ms(o), token) == LEASE_GRANTED ? TAKEN_GRANTED
-                                                                                  : TAKEN_SETTLED;
-}
-
 /* Tries to get the lease for a key, while its shard is locked. In most cases, the request then waits for the
  * value. */
 static enum taken take_within(struct reading *r, struct store_edit *edit, struct origin *o, uint64_t *token)
 {
     if (edit->found && (edit->state & (ITEM_PENDING | ITEM_STALE)) == 0)
         return TAKEN_SETTLED;
-    if (is_stale(edit) && edit->graced &&
-        since(edit->now, edit->expires).ms < grace_at_once_ms(edit->herd.grace_ms))
-        return revalidate(r, edit, o, token);
+    /* The expired value may still be returned, while one request loads the new one. */
+    if (edit->graced && since(edit->now, edit->expires).ms < grace_at_once_ms(edit->herd.grace_ms) &&
+        serve_stale(r, edit, o))
+        return herd_take_for(r->x, edit, origins_lease_ms(o), token) == LEASE_GRANTED ? TAKEN_GRANTED
+                                                                                      : TAKEN_SETTLED;
     switch (herd_take_for(r->x, edit, origins_lease_ms(o), token)) {
     case LEASE_GRANTED: break;
     case LEASE_HELD:
@@ -183,11 +208,8 @@ static bool told(struct reading *r, const struct key *key, struct origin *o)
         return false;
     switch (outcome.kind) {
     case OUTCOME_FAILED: fail(r, key, o, outcome.why); break;
-    case OUTCOME_ABSENT: break;
-    case OUTCOME_VALUE:
-        blob_unpin(&outcome.value);
-        r->x->origin_may_answer = true;
-        break;
+    case OUTCOME_ABSENT: note_absent(r, key, o); break;
+    case OUTCOME_VALUE: note_value(r, key, o, outcome.value); break;
     }
     return true;
 }
@@ -207,6 +229,13 @@ static void supply(struct reading *r, const struct key *key, struct origin *o)
         fail(r, key, o, "it took too long");
         return;
     }
+    if (!exec_may_wait_for_fill(r->x)) {
+        fail(r, key, o,
+             r->x->scripted ? "this script cannot wait for a key any more; declare the key, or read it "
+                              "before the first write"
+                            : "the node stops");
+        return;
+    }
     if (writes_hold(r->x->server->origins->writes, key)) {
         origin_keep(o); /* the value is still waiting to be written, so the origin need not be asked */
         fetch(r, key, o);
@@ -219,6 +248,13 @@ static void supply(struct reading *r, const struct key *key, struct origin *o)
     }
 }
 
+static bool is_found_out(const struct reading *r, const struct key *key)
+{
+    enum finding_kind kind = findings_get(r->x->origin_findings, key, NULL);
+
+    return kind == FINDING_VALUE ? r->need != NEEDS_STORED_VALUE : kind != FINDING_NONE;
+}
+
 /* Loads the key if it is missing and has an origin. */
 static void read_key(struct reading *r, const struct key *key)
 {
@@ -226,20 +262,35 @@ static void read_key(struct reading *r, const struct key *key)
     struct store_peek peek;
     struct origin *o;
 
-    if (store_look(x->store, x->local, key, x->now, false, &peek) != PEEK_MISS && is_settled(x, &peek)) {
+    if (origins_look(x, key, &peek) && is_settled(r, peek.state)) {
         if (peek.herded)
             origins_hit(x, key, &peek);
         return;
     }
-    o = origins_match(x->server->origins, key_slice(key));
-    if (o == NULL)
+    if (is_found_out(r, key) || (o = origins_match(x->server->origins, key_slice(key))) == NULL)
         return;
-    if (!guard_denies(x, o, key))
+    if (guard_denies(x, o, key))
+        note_absent(r, key, o);
+    else
         supply(r, key, o);
     origin_unpin(&o);
 }
 
 /* ---- requests ---- */
+
+static void read_keys(struct reading *r, const struct command *command, const struct request *rq,
+                      struct old_values old)
+{
+    uint8_t room[COMMAND_KEY_ROOM];
+    struct key key;
+
+    r->need = old.need;
+    for (uint32_t n = 0; n < keys_count(old.keys) && !r->failed; n++) {
+        if (old_values_key(r->x, command, rq, keys_word(old.keys, n), room, &key) &&
+            (!r->is_split || split_is_in_share(r->x, key_slice(&key))))
+            read_key(r, &key);
+    }
+}
 
 static bool is_waiting(const struct exec *x)
 {
@@ -248,65 +299,195 @@ static bool is_waiting(const struct exec *x)
 
 /* Returns true if the handler can run. If one key has failed while the request waits for another one, the
  * error is ignored now, because it will be found again after the wait. */
-static bool is_ready(struct reading *r)
+static bool is_ready(struct reading *r, const struct command *command, const struct request *rq)
 {
-    struct exec *x = r->x;
-
-    if (!is_waiting(x) && !r->failed)
+    if (is_waiting(r->x))
+        return false;
+    if (!r->failed || r->need == NEEDS_EXPIRY)
         return true;
-    x->origin_may_answer = false;
+    origins_refuse(r->x, command, rq, r->why);
     return false;
 }
+
+/* Closes the gate until origins_done(). Returns false if the request waits or has its error. */
+static bool begin_alone(struct exec *x, struct origin_reads *reads)
+{
+    if (x->alone)
+        return true;
+    if (!command_begin_alone(x))
+        return false;
+    own_writes_begin(x->local);
+    return reads->is_alone = true;
+}
+
+/* ---- transactions ---- */
+
+/* A key that the transaction has written is not loaded for its later requests. So it also works while the
+ * origin is down. */
+static void note_written(struct exec *x, const struct queued *q)
+{
+    struct key_words keys = command_keys(q->command, &q->request);
+    uint8_t room[COMMAND_KEY_ROOM];
+    struct key key;
+
+    if (q->command->writes != WRITES_DELETE &&
+        (!(q->command->flags & CMD_DENYOOM) || q->command->writes == WRITES_TIME))
+        return;
+    for (uint32_t n = 0; n < keys_count(keys); n++) {
+        if (old_values_key(x, q->command, &q->request, keys_word(keys, n), room, &key) &&
+            findings_get(x->origin_findings, &key, NULL) == FINDING_NONE && origins_has(x, key_slice(&key)))
+            (void)findings_add(x->origin_findings, &key, FINDING_WRITTEN);
+    }
+}
+
+static void read_queue(struct reading *r, const struct transaction *t)
+{
+    for (const struct queued *q = t->first; q != NULL && !r->failed; q = q->next) {
+        IN_DB_OF(r->x, q);
+
+        read_keys(r, q->command, &q->request, old_values_of(r->x, q->command, &q->request));
+        r->failed = r->failed && r->need != NEEDS_EXPIRY;
+        if (q->next != NULL)
+            note_written(r->x, q);
+    }
+}
+
+static bool reads_old_values(struct exec *x, const struct transaction *t)
+{
+    for (const struct queued *q = t->first; q != NULL; q = q->next) {
+        if (old_values_of(x, q->command, &q->request).need != NEEDS_NO_VALUE)
+            return true;
+    }
+    return false;
+}
+
+/* If other nodes have executed their shares already, a failure only refuses the requests that lack a key. */
+static bool transaction_ready(struct exec *x, struct origin_reads *reads)
+{
+    struct session *s = x->session;
+    struct reading r = {.x = x, .is_split = x->gathered != NULL};
+
+    if (!(s->modes & SESSION_MULTI) || s->transaction->is_aborted || !reads_old_values(x, s->transaction))
+        return true;
+    if (!begin_alone(x, reads))
+        return false;
+    x->origin_findings = &reads->findings;
+    /* EXEC has changed nothing yet, so it may wait like a script that starts again. */
+    s->modes &= ~(unsigned)SESSION_MULTI;
+    x->restarts = true;
+    read_queue(&r, s->transaction);
+    x->restarts = false;
+    s->modes |= SESSION_MULTI;
+    if (is_waiting(x))
+        return false;
+    if (!r.failed || r.is_split)
+        return true;
+    counter_add(x->counters, transactions_aborted, 1);
+    return reply_error(x, "EXECABORT Transaction discarded because of: ORIGIN %s", r.why);
+}
+
+/* ---- other requests ---- */
 
 static bool takes_writes(const struct exec *x)
 {
     return atomic_load_explicit(&x->server->origins->takes_writes, memory_order_relaxed);
 }
 
-/* Returns true if the handler will refuse the request. Then nothing is loaded for it. */
+/* Returns true if the handler of `mg` will refuse the request. Then nothing is loaded for it. */
 static bool is_malformed(const struct command *command, const struct request *rq)
 {
     uint8_t key_room[META_KEY_ROOM];
     struct meta_request meta;
 
-    return (command->flags & CMD_BASE64) && meta_decode(rq, META_GET, key_room, &meta) != NULL;
+    return (command->flags & CMD_BASE64) && (command->flags & CMD_SHOWS) &&
+           meta_decode(rq, META_GET, key_room, &meta) != NULL;
 }
 
-static void read_keys(struct reading *r, const struct command *command, const struct request *rq)
+static bool has_origin(struct exec *x, const struct command *command, const struct request *rq,
+                       struct key_words keys)
 {
-    struct key_words keys = command_keys(command, rq);
     uint8_t room[COMMAND_KEY_ROOM];
 
-    for (uint32_t i = keys.first, n = keys_count(keys); n > 0 && !r->failed; n--, i += keys.step) {
-        struct slice name = command_key(command, rq, i, room);
+    for (uint32_t n = 0; n < keys_count(keys); n++) {
+        struct slice name = command_key(command, rq, keys_word(keys, n), room);
 
-        if (name.data != NULL) {
-            struct key key =
-                name.data == room ? store_key_in(r->x->store, r->x->db, name) : exec_key(r->x, rq, i);
-
-            read_key(r, &key);
-        }
+        if (name.data != NULL && origins_has(x, name))
+            return true;
     }
-}
-
-bool origins_ready(struct exec *x, const struct command *command, const struct request *rq)
-{
-    struct reading r = {.x = x};
-
-    x->origin_may_answer = false;
-    if ((command->flags & CMD_WRITE) && takes_writes(x) && !origins_write_ready(x, command, rq))
-        return false;
-    if (!(command->flags & CMD_SHOWS) || !exec_may_park(x) || is_malformed(command, rq))
-        return true;
-    read_keys(&r, command, rq);
-    if (is_ready(&r))
-        return true;
-    if (!is_waiting(x))
-        origins_refuse(x, rq, r.why);
     return false;
 }
 
-void origins_refuse(struct exec *x, const struct request *rq, const char *why)
+bool origins_ready(struct exec *x, const struct command *command, const struct request *rq,
+                   struct origin_reads *reads)
+{
+    struct reading r = {.x = x};
+    struct old_values old;
+
+    if (command->asks == ASK_BY_QUEUE)
+        return transaction_ready(x, reads);
+    if ((command->flags & CMD_WRITE) && takes_writes(x) && !origins_write_ready(x, command, rq))
+        return false;
+    old = old_values_of(x, command, rq);
+    if (old.need == NEEDS_NO_VALUE || is_malformed(command, rq) ||
+        (old.need == NEEDS_STORED_VALUE && !has_origin(x, command, rq, old.keys)))
+        return true;
+    if (old.need == NEEDS_STORED_VALUE && !begin_alone(x, reads))
+        return false;
+    x->origin_findings = &reads->findings;
+    x->restarts = reads->is_alone; /* so that it may wait */
+    read_keys(&r, command, rq, old);
+    x->restarts = false;
+    if (r.failed)
+        x->origin_findings = NULL; /* if TTL goes on, it must not ask for the key again */
+    return is_ready(&r, command, rq);
+}
+
+static void begin_again(struct exec *x, const struct command *command, const struct request *rq)
+{
+    enum { AGAIN_MAX_MS = 5000 };
+
+    if (!exec_park_early(x, (span){AGAIN_MAX_MS}, x->steady, "a-fill"))
+        origins_refuse(x, command, rq, "a key was removed before the request could use it; try again");
+}
+
+void origins_done(struct exec *x, const struct command *command, const struct request *rq,
+                  struct origin_reads *reads, size_t mark, size_t pins)
+{
+    x->origin_findings = NULL;
+    findings_free(&reads->findings);
+    if (reads->is_alone) {
+        own_writes_end(x->local);
+        command_end_alone(x);
+    }
+    if (x->session->parked != PARK_ASKING)
+        return;
+    x->session->parked = PARK_NOT;
+    out_cut(x->out, mark, pins);
+    begin_again(x, command, rq);
+}
+
+bool origins_load_for_script(struct exec *x, const struct command *command, const struct request *rq,
+                             bool may_restart)
+{
+    struct reading r = {.x = x};
+    bool restarts = x->restarts;
+
+    if (x->origin_findings == NULL) /* the script has paused, so it cannot start again */
+        return true;
+    x->restarts = may_restart;
+    read_keys(&r, command, rq, old_values_of(x, command, rq));
+    x->restarts = restarts;
+    return is_ready(&r, command, rq);
+}
+
+/* Returns true if the client has sent `noreply`. This also suppresses errors, because the client would take
+ * them for the reply to its next request. */
+static bool is_muted(const struct exec *x, const struct command *command, const struct request *rq)
+{
+    return !x->session->binary && (command->flags & CMD_QUIET) && memcache_noreply(rq);
+}
+
+void origins_refuse(struct exec *x, const struct command *command, const struct request *rq, const char *why)
 {
     char text[TEXT_MAX + 32];
 
@@ -317,6 +498,6 @@ void origins_refuse(struct exec *x, const struct request *rq, const char *why)
     snprintf(text, sizeof text, "SERVER_ERROR origin %s", why);
     if (x->session->binary)
         binary_refuse_origin(x, rq, text + sizeof "SERVER_ERROR " - 1);
-    else
+    else if (!is_muted(x, command, rq))
         reply_line(x, text);
 }

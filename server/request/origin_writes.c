@@ -289,13 +289,23 @@ static bool read_command(struct writing *w, const struct command *command, const
 /* Finds the keys of a command that writes. Returns false if memory is short. */
 static bool find_keys(struct writing *w, const struct command *command, const struct request *rq)
 {
-    uint32_t last = command_last_key(command, rq->argc), step = (uint32_t)command->key_step;
+    struct key_words keys = command_keys(command, rq);
 
     if (!make_room(w, rq->argc))
         return false;
-    for (uint32_t i = (uint32_t)command->first_key; i <= last && i < rq->argc; i += step)
-        add_key(w, rq->argv[i]);
+    for (uint32_t n = 0; n < keys_count(keys); n++) {
+        struct slice name = rq->argv[keys_word(keys, n)];
+
+        if (name.len <= STORE_KEY_MAX) /* the handler refuses longer ones */
+            add_key(w, name);
+    }
     return true;
+}
+
+/* A script only writes with its commands, which are checked one by one. */
+static bool may_write_values(const struct command *command)
+{
+    return (command->flags & CMD_WRITE) && command->writes != WRITES_TIME && !command_is_script(command);
 }
 
 static void answer(struct writing *w, enum written written)
@@ -321,7 +331,7 @@ static void write_command(struct writing *w, const struct command *command, cons
         answer(w, write_all(w));
     } else if (w->cannot != NULL) {
         fail(w, some_origin(w), w->cannot);
-        origins_refuse(w->x, rq, w->why);
+        origins_refuse(w->x, command, rq, w->why);
     }
 }
 
@@ -349,7 +359,7 @@ bool origins_may_queue(struct exec *x, const struct command *command, const stru
     struct writing w = {.x = x};
     bool may = true;
 
-    if (!(command->flags & CMD_WRITE) || command->first_key <= 0 || command->writes == WRITES_TIME ||
+    if (!may_write_values(command) ||
         !atomic_load_explicit(&x->server->origins->takes_writes, memory_order_relaxed))
         return true;
     if (!find_keys(&w, command, rq)) {
@@ -432,13 +442,6 @@ static void answer_line(struct writing *w, const struct command *command, const 
         reply_line(x, set ? "STORED" : found ? "DELETED" : "NOT_FOUND");
 }
 
-/* Returns true if the client has sent `noreply`. This also suppresses errors, because the client would take
- * them for the reply to its next request. */
-static bool is_muted(const struct exec *x, const struct command *command, const struct request *rq)
-{
-    return !x->session->binary && (command->flags & CMD_QUIET) && memcache_noreply(rq);
-}
-
 static void write_line(struct writing *w, const struct command *command, const struct request *rq,
                        const struct meta_request *meta)
 {
@@ -450,8 +453,8 @@ static void write_line(struct writing *w, const struct command *command, const s
         fail(w, w->origins[0], w->cannot);
     if (written == WRITTEN)
         answer_line(w, command, rq);
-    else if (written == NOT_WRITTEN && !is_muted(w->x, command, rq))
-        origins_refuse(w->x, rq, w->why);
+    else if (written == NOT_WRITTEN)
+        origins_refuse(w->x, command, rq, w->why);
 }
 
 /* The same as resp_ready() for memcached commands. */
@@ -487,7 +490,7 @@ static bool line_ready(struct exec *x, const struct command *command, const stru
 
 bool origins_write_ready(struct exec *x, const struct command *command, const struct request *rq)
 {
-    if (command->writes == WRITES_TIME || command->first_key <= 0)
+    if (!may_write_values(command))
         return true;
     return x->session->dialect == DIALECT_RESP ? resp_ready(x, command, rq) : line_ready(x, command, rq);
 }

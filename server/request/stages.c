@@ -53,6 +53,8 @@ struct passage {
     struct request whole; /* the request as it was received */
     unsigned modes;
     struct plan plan;
+    struct origin_reads origin_reads;
+    bool has_asked_origins;
 };
 
 /* ---- calling the handler ---- */
@@ -349,7 +351,8 @@ static enum verdict try_local_first(struct passage *p)
 
 static enum verdict ask_origins(struct passage *p)
 {
-    if (origins_ready(p->x, p->e->command, &p->e->request))
+    p->has_asked_origins = true;
+    if (origins_ready(p->x, p->e->command, &p->e->request, &p->origin_reads))
         return GO_ON;
     if (p->modes & SERVER_MONITORED)
         show_monitors(p->x, p->e);
@@ -563,6 +566,8 @@ static void pass_stages(struct exec *x, struct entry *e, unsigned modes)
         run(x, e, modes);
     else
         end_transaction(&p);
+    if (p.has_asked_origins)
+        origins_done(x, e->command, &e->request, &p.origin_reads, mark, pins);
     if (x->db == DATABASE_OF_NOTHING)
         refuse_turned_away(x, &e->request, mark, pins);
     if (modes & SERVER_CLUSTER) {
@@ -571,7 +576,6 @@ static void pass_stages(struct exec *x, struct entry *e, unsigned modes)
         x->waits_since = (instant){0};
         x->guard = NULL;
     }
-    x->origin_may_answer = false;
     if (plan_is_open(x))
         plan_end(x, e->command);
     if (tracks)

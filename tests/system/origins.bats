@@ -143,6 +143,18 @@ crowd()
     [ -z "$n" ] || cat "$BATS_TEST_TMPDIR/crowd"
 }
 
+# cached KEY...: prints how many of the keys are in the cache. EXISTS would load them.
+cached()
+{
+    local key count=0
+
+    for key; do
+        capture cli OBJECT ENCODING "$key"
+        [ -z "$CAPTURED" ] || count=$((count + 1))
+    done
+    echo "$count"
+}
+
 ms_since()
 {
     echo $((($(date +%s%N) - $1) / 1000000))
@@ -180,6 +192,54 @@ half_closed()
     origin DEBUG SLEEP 0.3 3>&- &
     STARTED+=("$!")
     is "$(printf '$3\none\n$3\ntwo')" half_closed "$PORT" 'GET half:1\r\nGET half:2\r\n'
+}
+
+old_values()
+{
+    python3 -B "$CORRAL_ROOT/tests/system/origins/old_values.py" "$1" 3>&-
+}
+
+@test "every command that reads an old string loads it, also in a transaction or script" {
+    old_values node
+}
+
+@test "every command that reads an old string loads it at the node of its key" {
+    old_values cluster
+}
+
+@test "HTTP: a value that must not be stored is never reported as missing" {
+    old_values uncached
+}
+
+# bats test_tags=extended
+@test "a key that is deleted between its load and the command is loaded again" {
+    old_values races
+}
+
+@test "write through: writes are refused wherever their keys are in the request" {
+    start_redis
+    start_node --origin 'item:*' "redis://127.0.0.1:$ORIGIN_PORT" write through timeout 60000
+    cli RPUSH list 1
+    cli MSETEX 1 item:1 one | grep '^ORIGIN .* only SET'
+    cli SORT list STORE item:1 | grep '^ORIGIN .* only SET'
+    cli EVAL "return redis.call('MSETEX', 1, 'item:1', 'one')" 0 | grep '^ORIGIN .* cannot wait'
+    is 0 cached item:1
+}
+
+@test "the manual's command fills a guard with keys of any bytes" {
+    local command key keys=('user:App\Models\User' 'user:"Ada"' $'user:two\nlines' "user:it's é")
+
+    start_redis
+    start_node --origin 'user:*' "redis://127.0.0.1:$ORIGIN_PORT" guard user-names timeout 60000
+    for key in "${keys[@]}"; do
+        origin SET "$key" there
+    done
+    command=$(grep -e '--scan.*user-names.new' "$CORRAL_ROOT/docs/ORIGINS.md")
+    command=${command/-h database/-h 127.0.0.1 -p $ORIGIN_PORT}
+    bash -c "$command -h 127.0.0.1 -p $PORT"
+    cli RENAME user-names.new user-names
+    is 4 cli EXISTS "${keys[@]}"
+    is 4 cli BF.CARD user-names
 }
 
 # No message, log line or statistic may show the passwords.
@@ -310,7 +370,7 @@ half_closed()
     }
     eventually fails_after_two_tries
 
-    eventually is 0 cli EXISTS item:1 # the key has expired
+    eventually is 0 cached item:1 # the key has expired
     is one cli GET item:1
     is "$(printf 'VALUE item:1 0 3\none\nEND\nVA 3\none')" memcache 'get item:1' 'mg item:1 v'
     [ "$(figure stale_served)" -ge 2 ]
@@ -431,7 +491,7 @@ half_closed()
     done
     is "SERVER_ERROR origin $why" memcache 'set b:/.. 0 0 1' 1
     printf '\x80\0\0\2\0\0\0\0\0\0\0\2\0\0\0\0\0\0\0\0\0\0\0\0..' | nc -N -w 60 127.0.0.1 "$MC_PORT" | grep -aF "$why"
-    is 0 cli EXISTS b:/../x w:/../x
+    is 0 cached b:/../x w:/../x
     is 0 http_count get
     is 0 http_count put
     is 0 http_count delete
@@ -471,7 +531,7 @@ half_closed()
     [ "$(cli PTTL a)" -le 10000000 ]
     http_set 'cache=private%2C+s-maxage=50'
     is b@0 cli GET b
-    is 0 cli EXISTS b
+    is 0 cached b
     is b@0 cli GET b
     is "$(printf 'VALUE b 0 3\nb@0\nEND\nVA 3\nb@0')" memcache 'get b' 'mg b v'
     is "$(printf 'a@0\nb@0\n')" cli MGET a b
@@ -479,7 +539,7 @@ half_closed()
     http_set cache=no-store+max-age=5
     http_set cache=max-age=0
     is c@0 cli GET c
-    is 0 cli EXISTS c
+    is 0 cached c
     http_set 'hold=1&cache=no-store'
     is "100 d@0" crowd 100 d http_set hold=0
     is 1 http_count get d
@@ -530,13 +590,13 @@ got()
     start_node --origin '*' "http://127.0.0.1:$HTTP_PORT/items/{key}" timeout 60000 --origin-refresh-beta 0
     http_set 'cache=max-age=1%2C+stale-while-revalidate=6000'
     is a@0 cli GET a
-    eventually is 0 cli EXISTS a
+    eventually is 0 cached a
     http_set 'hold=1&cache=max-age=6000'
     is a@0 cli GET a # the origin has not answered yet
     http_set 'hold=0&delay=1000'
     asked_twice() { [ "$(http_count get a)" = 2 ]; }
     eventually asked_twice
-    eventually is 1 cli EXISTS a
+    eventually is 1 cached a
     is 2 http_count get a
 
     # After INVALIDATE, readers do not get the old value. They wait for the new one.
@@ -623,14 +683,14 @@ got()
     done
     http_set 'status=0&fields=Expires:0'
     is a@0 cli GET a
-    is 0 cli EXISTS a
+    is 0 cached a
 
     http_set 'fields=Cache-Control:max-age=1,must-revalidate'
     is b@0 cli GET b
     http_set 'fields=Cache-Control:max-age=1,stale-if-error=600'
     is c@0 cli GET c
     http_set 'fields=&status=500'
-    eventually is 0 cli EXISTS b c
+    eventually is 0 cached b c
     cli GET b | grep '^ORIGIN .* status 500'
     is c@0 cli GET c
 }
@@ -775,7 +835,7 @@ END
     freeze "$ORIGIN_PID"
     cli SET item:1 three | grep 'ORIGIN .*it took too long'
     memcache 'set item:1 0 0 4' four | grep '^SERVER_ERROR origin .*it took too long'
-    is 0 cli EXISTS item:1
+    is 0 cached item:1
     kill -CONT "$ORIGIN_PID"
     eventually is OK cli SET item:1 five
     is five origin GET item:1
@@ -1034,7 +1094,7 @@ takes_over()
     is OK cli SET b "$value"
     cli SET c "$value" | grep 'ORIGIN .*too many writes wait'
     is 1 figure writes_refused
-    is 0 cli EXISTS c
+    is 0 cached c
     kill -TERM "$PID"
     do_not_wait
     eventually gone "$PID"

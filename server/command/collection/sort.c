@@ -15,6 +15,7 @@
 #include "server/command/refuse.h"
 #include "server/command/run.h"
 #include "server/nodes/control/routes.h"
+#include "server/origin/origins.h"
 #include "server/push/park.h"
 
 enum { LOOK_MS = 2 }; /* between two looks for keys that are on their way */
@@ -26,6 +27,7 @@ struct sort {
     const struct request *rq;
     bool by_nothing, alpha, down;
     bool lacks_keys;    /* keys of the patterns are still at another node */
+    bool needs_origin;  /* a key of the patterns is missing here, but its origin may have it */
     uint32_t by;        /* the argument with the pattern of BY; 0: sort by the elements themselves */
     uint32_t gets;      /* number of GETs; their patterns are searched again when they are needed */
     uint32_t store;     /* the argument with the key of STORE; 0: the result is sent to the client */
@@ -187,6 +189,7 @@ static bool look_up(struct sort *s, struct slice pattern, struct slice element, 
         if ((found = edit.found && state_shows(edit.state)))
             out_append(&s->bytes, store_edit_value(&edit).data, store_edit_value(&edit).len);
         store_edit_end(&edit);
+        s->needs_origin = s->needs_origin || (!found && origins_may_have(s->x, &key));
     } else {
         found = reading_try(s->x, &key, COLLECTION_HASH, &r) == ACCESS_FOUND;
         if (found && (found = reading_find(&r, field, &value)))
@@ -195,6 +198,11 @@ static bool look_up(struct sort *s, struct slice pattern, struct slice element, 
     }
     *place = (struct place){mark, s->bytes.len - mark};
     return found;
+}
+
+static bool refuse_unloaded(struct sort *s)
+{
+    return reply_error(s->x, "ORIGIN SORT cannot load the keys of its patterns; read them with MGET first");
 }
 
 /* ---- sorting ---- */
@@ -283,6 +291,8 @@ static bool weigh(struct sort *s)
 
         item->has_weight = look_up(s, s->rq->argv[s->by], placed(s, item->element_at), &item->weight_at);
     }
+    if (s->needs_origin)
+        return refuse_unloaded(s);
     for (uint32_t i = 0; i < s->count; i++) { /* no bytes are added from here on, so the slices stay valid */
         struct sorted_item *item = &s->items[i];
 
@@ -393,12 +403,24 @@ static bool put_result(struct sort *s, struct writing *w, put_value *put)
             s->bytes.len = 0;
             if (!is_element && (found = look_up(s, pattern, element, &place)))
                 value = placed(s, place);
-            more = put(s, w, is_element ? &element : found ? &value : NULL);
+            more = !s->needs_origin && put(s, w, is_element ? &element : found ? &value : NULL);
         }
     }
     out_free(&s->bytes);
     s->bytes = elements;
     return more;
+}
+
+static void answer_result(struct sort *s)
+{
+    size_t mark = out_mark(s->x->out), pins = s->x->out->pins_len;
+
+    reply_array(s->x, (size_t)s->count * (s->gets > 0 ? s->gets : 1));
+    put_result(s, NULL, answer_value);
+    if (!s->needs_origin)
+        return;
+    out_cut(s->x->out, mark, pins);
+    refuse_unloaded(s);
 }
 
 static void store_result(struct sort *s)
@@ -417,7 +439,9 @@ static void store_result(struct sort *s)
     } else {
         status = writing_store(&w, &to);
     }
-    if (status == STORE_OK)
+    if (s->needs_origin)
+        refuse_unloaded(s);
+    else if (status == STORE_OK)
         reply_integer(s->x, (int64_t)s->count * (s->gets > 0 ? s->gets : 1));
     else
         reply_collection_refused(s->x, status);
@@ -479,8 +503,7 @@ static void sort_elements(struct sort *s)
     } else if (s->store != 0) {
         store_result(s);
     } else {
-        reply_array(s->x, (size_t)s->count * (s->gets > 0 ? s->gets : 1));
-        put_result(s, NULL, answer_value);
+        answer_result(s);
     }
 }
 

@@ -185,7 +185,7 @@ void mc_mg(struct exec *x, struct request *rq)
         hit = edit_and_answer_mg(x, &meta, &key, &marks);
     else
         hit = answer == MG_HIT;
-    hit = hit || read_instead(x, &key, &form, &meta);
+    hit = hit || (!marks.refreshes && read_instead(x, &key, &form, &meta));
     /* If a client did not ask for a lease, a rule may make it wait, or serve it an expired value in its
      * grace. */
     if (!hit && !mg_takes_stale(&meta) && !marks.refreshes &&

@@ -52,7 +52,7 @@ void cmd_getrange(struct exec *x, struct request *rq)
         return;
     }
     for (;; out_rollback(x->out, mark)) {
-        enum peek_status status = exec_peek(x, &key, &peek);
+        enum peek_status status = value_peek(x, &key, &peek);
 
         if (status == PEEK_MISS)
             break;

@@ -371,7 +371,7 @@ void cmd_getex(struct exec *x, struct request *rq)
     store_edit_begin(x->store, x->local, &key, x->now, &edit);
     if (refuse_typed(x, &edit))
         return;
-    if (protect_fetching(x) != NULL && !edit_shows(&edit)) {
+    if ((protect_fetching(x) != NULL || x->origin_findings != NULL) && !edit_shows(&edit)) {
         store_edit_end(&edit);
         /* The request may have to wait. Then it is executed again from the beginning. */
         reply_value_of(x, &key);

@@ -20,6 +20,7 @@
 #include "server/nodes/remote/gather/everywhere.h"
 #include "server/nodes/remote/gather/everywhere_now.h"
 #include "server/push/park.h"
+#include "server/request/origin_reads.h"
 #include "server/request/origin_writes.h"
 #include "server/store/write_times.h"
 
@@ -280,13 +281,31 @@ static const char *refusal(struct interpreter *i, struct request *rq, const stru
     return admit_call(i->run.x, &i->run.admission, c, rq) ? NULL : no_room_error(i->run.x);
 }
 
-static void run_command(struct exec *x, const struct command *c, struct request *rq)
+/* Returns false if the command has got an error, or if the script waits. Other clients may have removed the
+ * declared keys between their load and the start of the script. So they are checked again before its first
+ * write, which is the last chance to wait. */
+static bool origins_admit(const struct run *run, const struct command *c, const struct request *rq,
+                          bool may_restart)
 {
+    struct exec *x = run->x;
+
+    x->db = server_db(x->server, x->session->db);
+    if (!origins_may_queue(x, c, rq))
+        return false;
+    if (may_restart && !run->restarts && x->session->db == run->db &&
+        !origins_load_for_script(x, command_find(run->rq->argv[0]), run->rq, true))
+        return false;
+    return origins_load_for_script(x, c, rq, may_restart);
+}
+
+static void run_command(const struct run *run, const struct command *c, struct request *rq, bool may_restart)
+{
+    struct exec *x = run->x;
     unsigned modes = atomic_load_explicit(&x->server->modes, memory_order_relaxed);
 
     if (x->server->standby != NULL)
         hints_script_executes(x, c, rq);
-    if (!(modes & SERVER_ORIGINS) || origins_may_queue(x, c, rq))
+    if (!(modes & SERVER_ORIGINS) || origins_admit(run, c, rq, may_restart))
         command_run_queued(x, c, rq);
     counter_add(x->counters, commands_processed, 1);
 }
@@ -326,6 +345,7 @@ static void perform(struct interpreter *i, const struct command *c, struct reque
     struct blob *backing = x->backing;
     unsigned errors = x->errors;
     int resp = s->resp;
+    bool may_restart = i->run.restarts;
 
     out_clear(&i->reply, REPLY_KEPT);
     /* the reply becomes a Lua value, so the limit for the script's memory applies */
@@ -343,7 +363,7 @@ static void perform(struct interpreter *i, const struct command *c, struct reque
     if (i->run.everywhere == EVERYWHERE_GATHERED)
         everywhere_run_queued(x, c, rq);
     else
-        run_command(x, c, rq);
+        run_command(&i->run, c, rq, may_restart);
     admission_step_end(x, &i->run.admission, c);
     if (s->resp != resp)
         s->resp = resp;

@@ -23,6 +23,7 @@
 #include "server/nodes/remote/link/detour.h"
 #include "server/nodes/remote/link/link.h"
 #include "server/nodes/remote/transaction_frame.h"
+#include "server/origin/old_values.h"
 
 enum { ATTEMPTS = 4 /* number of attempts in the time of a request */ };
 
@@ -208,13 +209,29 @@ static void note_outage_miss(void *x, struct slice name)
     hints_note_outage_miss(x, name);
 }
 
+static bool names_key_with_origin(struct exec *x, const struct entry *e)
+{
+    struct key_words keys = command_keys(e->command, &e->request);
+    uint8_t room[COMMAND_KEY_ROOM];
+
+    for (uint32_t i = 0; (x->server->modes & SERVER_ORIGINS) && i < keys_count(keys); i++) {
+        if (hooks.has_origin(x, command_key(e->command, &e->request, keys_word(keys, i), room)))
+            return true;
+    }
+    return false;
+}
+
 /* A cache key is a miss. An unevictable key is not, because the client would replace a value that may still
- * exist. */
+ * exist. Nor is a string with an origin, because a miss would say that the origin lacks it. */
 static enum forward_verdict give_up_read(struct exec *x, const struct entry *e)
 {
     counter_add(x->counters, forward_reads_given_up, 1);
     if (!asks_why(e) && request_names_unevictable_key(x, e->command, &e->request)) {
         refuse_kept_read(x, &e->request);
+        return FORWARD_DONE;
+    }
+    if (names_key_with_origin(x, e) && old_values_of(x, e->command, &e->request).need != NEEDS_NO_VALUE) {
+        tell_failure(x, &e->request, NOT_REACHED);
         return FORWARD_DONE;
     }
     tracked_unanswered(x, e->command, &e->request);
@@ -270,18 +287,6 @@ static enum forward_verdict fail(struct exec *x, const struct entry *e)
     if (hints_note(x, e->command, &e->request) && why == NOT_REACHED)
         why = POSTPONED;
     return give_up(x, e, of_one_key, why);
-}
-
-static bool names_key_with_origin(struct exec *x, const struct entry *e)
-{
-    struct key_words keys = command_keys(e->command, &e->request);
-    uint8_t room[COMMAND_KEY_ROOM];
-
-    for (uint32_t i = 0; (x->server->modes & SERVER_ORIGINS) && i < keys_count(keys); i++) {
-        if (hooks.has_origin(x, command_key(e->command, &e->request, keys_word(keys, i), room)))
-            return true;
-    }
-    return false;
 }
 
 /* In an empty database, a blocking read would begin to wait. A script would select the real one again. A miss

@@ -255,11 +255,11 @@ static bool is_script(const struct command *c)
 
 /* Returns true if the request may load the key from an origin. The new value would be newer than all
  * copies. */
-static bool may_fetch(struct exec *x, const struct command *c, struct slice name)
+static bool may_fetch(struct exec *x, struct slice name)
 {
     unsigned modes = atomic_load_explicit(&x->server->modes, memory_order_relaxed);
 
-    return (modes & SERVER_ORIGINS) && (c->flags & CMD_SHOWS) && hooks.has_origin(x, name);
+    return (modes & SERVER_ORIGINS) && hooks.has_origin(x, name);
 }
 
 /* Calls in the loans of all keys that the request may change. For a script, these are only the keys that it
@@ -280,7 +280,7 @@ static bool is_lent(struct exec *x, const struct command *c, const struct reques
     for (uint32_t n = 0; n < keys_count(keys); n++) {
         struct slice name = command_key(c, rq, keys_word(keys, n), room);
 
-        if (name.data != NULL && (writes || may_fetch(x, c, name)))
+        if (name.data != NULL && (writes || may_fetch(x, name)))
             some |= loans_call_in(l, store_key_in(x->store, x->db, name).hash, x->steady, due);
     }
     if (keys_target(x, c, rq, &target))

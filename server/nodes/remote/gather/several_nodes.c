@@ -195,6 +195,16 @@ static bool may_be_missing(struct exec *x, struct key_words keys, const struct r
     return may;
 }
 
+bool several_nodes_lack_origin_key(struct exec *x, const struct gather *g, struct key_words keys,
+                                   const struct request *rq)
+{
+    for (uint32_t k = g->at; (x->server->modes & SERVER_ORIGINS) && k < g->keys; k++) {
+        if (g->from[k] == FROM_NOBODY && hooks.has_origin(x, rq->argv[keys_word(keys, k - g->at)]))
+            return true;
+    }
+    return false;
+}
+
 bool several_nodes_lack_unevictable(const struct exec *x, const struct gather *g, struct key_words keys,
                                     const struct request *rq)
 {
@@ -413,7 +423,8 @@ static bool is_refused(struct exec *x, const struct gather *g, struct key_words 
     else if (g->lost && gather_is_busy(g))
         refuse_request(x, rq, "CLUSTERDOWN",
                        "a node that has some of the keys has been busy for longer than cluster-busy-timeout");
-    else if (g->lost && (g->abandoned || server_stops(x->server)))
+    else if (g->lost && (g->abandoned || server_stops(x->server) ||
+                         (x->asked == NULL && several_nodes_lack_origin_key(x, g, keys, rq))))
         refuse_request(x, rq, "CLUSTERDOWN", "not all nodes that have the keys could answer in time");
     else if (g->lost && x->asked != NULL)
         x->asked->status = g->is_cut_off ? PEER_NOT_MINE : PEER_LOST;

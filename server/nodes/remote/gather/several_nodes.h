@@ -64,6 +64,9 @@ bool several_nodes_has(const struct gather *g, uint16_t from);
 /* Returns true if no node has replied for a key of the current request that may be unevictable. */
 bool several_nodes_lack_unevictable(const struct exec *x, const struct gather *g, struct key_words keys,
                                     const struct request *rq);
+/* The same for a key with an origin. A miss would say that the origin lacks it. */
+bool several_nodes_lack_origin_key(struct exec *x, const struct gather *g, struct key_words keys,
+                                   const struct request *rq);
 /* Replies with an error: a node has not answered, so the outcome is unknown. */
 void several_nodes_lost(struct exec *x);
 /* If the request is a delete, makes hints for its keys without a reply. They begin at g->from[first]. */

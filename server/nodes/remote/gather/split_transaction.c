@@ -274,9 +274,9 @@ static void open_lists(struct gather *g)
     }
 }
 
-/* Replies with an error instead of a list. The elements that have arrived are skipped, because the replies to
- * later requests are behind them. */
-static void refuse_list(struct exec *x, struct gather *g)
+/* Call it if a request gets an error instead of its list. The elements that have arrived are skipped, because
+ * the replies to later requests are behind them. */
+static void skip_list(struct gather *g)
 {
     struct slice element;
 
@@ -284,7 +284,6 @@ static void refuse_list(struct exec *x, struct gather *g)
         if (g->from[g->at] < g->parts_len)
             (void)cut_reply(&g->parts[g->from[g->at]]->left, &element);
     }
-    several_nodes_lost(x);
 }
 
 bool split_begin(struct exec *x, const struct command *command, struct request *rq)
@@ -303,8 +302,10 @@ bool split_begin(struct exec *x, const struct command *command, struct request *
     g->is_cut_up = several_nodes_divide(command, rq) && several_nodes_replied(x) > 0;
     if (g->is_cut_up && command->asks == ASK_HOLDERS_LIST) {
         open_lists(g);
-        if (several_nodes_lack_unevictable(x, g, command_keys(command, rq), rq)) {
-            refuse_list(x, g);
+        if (several_nodes_lack_unevictable(x, g, command_keys(command, rq), rq) ||
+            several_nodes_lack_origin_key(x, g, command_keys(command, rq), rq)) {
+            skip_list(g);
+            several_nodes_lost(x);
             return false;
         }
     }
@@ -329,7 +330,9 @@ void split_end(struct exec *x, const struct command *command)
 {
     struct gather *g = x->gathered;
 
-    if (g->is_cut_up && command->asks != ASK_HOLDERS_LIST)
+    if (g->is_cut_up && command->asks == ASK_HOLDERS_LIST)
+        skip_list(g);
+    else if (g->is_cut_up)
         several_nodes_merge(x, g, command->asks);
     g->at = g->keys;
 }
