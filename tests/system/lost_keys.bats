@@ -66,6 +66,25 @@ begin()
     corral restore --check "$directory"/*.cleared
 }
 
+# bats test_tags=extended
+@test "the keys that the joint node has borrowed from a dead node can be restored" {
+    local joint home n=0
+
+    start_cluster 3 --keep 'db:3'
+    joint=$(holder_of '{06S}')
+    home=$(((joint + 1) % 3))
+    while [ "$(holder_of "{$n}")" != "$home" ]; do n=$((n + 1)); done
+    is 1 at "$joint" -n 3 EVAL "redis.call('RPUSH', KEYS[1], string.rep('x', 100000), 'job')
+        return redis.call('EXPIRE', KEYS[1], 1000)" 2 "{$n}" '{06S}'
+    kill -KILL "${PIDS[home]}"
+    eventually is 1 info_at "$joint" kept_keys_set_aside
+    eventually together 2 "$joint" $(((joint + 2) % 3))
+    use "$joint"
+    corral restore "$BATS_TEST_TMPDIR/state.$joint.aside"
+    is job at "$joint" -n 3 LINDEX "{$n}" 1
+    [[ $(at "$joint" -n 3 TTL "{$n}") == 9?? ]]
+}
+
 @test "a first start, a failover and a planned stop report no loss" {
     begin
     freeze "${PIDS[2]}"

@@ -81,6 +81,10 @@ struct joint_keys_sizes {
 };
 struct joint_keys_sizes joint_keys_sizes(const struct joint_keys *joint_keys);
 
+/* Returns true if `lives` selects the home of some guest, or a node that has keys of this one. */
+bool joint_keys_has_partner(struct joint_keys *joint_keys,
+                            bool (*lives)(void *arg, const struct node_id *node), void *arg);
+
 /* Sums of the hashes of the keys that `counts` selects. If no key is on its way, `away` and `guests` add up
  * to the same number over all nodes. */
 struct joint_keys_sums {
@@ -222,6 +226,8 @@ enum guest_state joint_keys_guest(struct joint_keys *joint_keys, uint8_t db, str
 bool joint_keys_is_guest(struct joint_keys *joint_keys, uint8_t db, struct slice name);
 /* The same, or the guest is noted, and its item has not been put away yet. */
 bool joint_keys_has_item(struct joint_keys *joint_keys, uint8_t db, struct slice name);
+/* Returns true if the store may have an item that has come without notes. No other node has a copy of it. */
+bool joint_keys_has_only_copy(struct joint_keys *joint_keys, uint8_t db, struct slice name);
 /* The home asks the key of this stay back. Returns true if the answer with it may still be on its way. */
 bool joint_keys_may_come(struct joint_keys *joint_keys, uint8_t db, struct slice name, uint64_t number);
 /* Returns true if the request that needs this guest should have a moment to use it. */

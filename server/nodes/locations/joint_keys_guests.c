@@ -173,6 +173,14 @@ bool joint_keys_has_item(struct joint_keys *j, uint8_t db, struct slice name)
     return g != NULL && (g->state == GUEST_HERE || g->is_noted);
 }
 
+bool joint_keys_has_only_copy(struct joint_keys *j, uint8_t db, struct slice name)
+{
+    LOCKED(&j->lock);
+    const struct guest *g = find_guest(j, db, name);
+
+    return g != NULL && g->has_item && !g->is_noted;
+}
+
 /* A question cannot bring a stay that was asked back before the question was sent. If such questions counted,
  * both nodes could answer "later" to each other for ever. */
 static bool may_bring(struct joint_keys *j, const struct guest *g, uint64_t number)

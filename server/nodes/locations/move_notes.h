@@ -13,7 +13,7 @@
 /* The first three are records of the journal, so their numbers must not change. */
 enum note_kind {
     NOTE_AWAY,     /* party: the host. number: the stay. local: the generation in struct routes */
-    NOTE_GUEST,    /* party: the host. number: the stay */
+    NOTE_GUEST,    /* party: the host. number: the stay. local: the loss count of the host's granule */
     NOTE_ARRIVED,  /* party: node_id_mark() of the donor. number: the move; 0: the note stays to the end */
     NOTE_RETAINED, /* party: the kind of the move. number: 1 if from a replica. local: the steady time */
     NOTE_SHIPPED,  /* a retained item is unconfirmed. party: the recipient's process. number: the move */

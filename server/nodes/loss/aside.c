@@ -18,7 +18,6 @@
 #include "server/store/eviction/moved.h"
 
 enum {
-    FRAME_BYTES = 256 * 1024,
     /* How long the caller waits: for a thread that makes no progress, while clients wait, and at all. */
     STALLED_MS = 2000,
     URGENT_MS = 10 * 1000,
@@ -33,7 +32,7 @@ enum {
 
 struct aside_walk {
     struct aside_job *job;
-    struct store_local *local;
+    struct store_local *local; /* NULL: the items come from aside_items.c, and not from the store */
     uint64_t cursor, keys;
     bool only_counts;
     struct out records;
@@ -53,29 +52,30 @@ static bool is_wanted(const struct aside_job *job, const struct store_edit *e)
 }
 
 /* An earlier Unix time moves all expiry times forward, also those of a hash's fields. */
-static void put_time(struct aside_walk *w, instant now)
+void aside_put_item(struct out *records, instant *time, span late, unsigned db, struct store_edit *e)
 {
-    w->time = now;
-    record_put_number(&w->records, RECORD_TIME);
-    record_put_number(&w->records, (uint64_t)now.ms);
-    record_put_signed(&w->records, since(clock_to_unix(now), now).ms - w->job->keys.late.ms);
+    if (time->ms != e->now.ms) {
+        *time = e->now;
+        record_put_number(records, RECORD_TIME);
+        record_put_number(records, (uint64_t)e->now.ms);
+        record_put_signed(records, since(clock_to_unix(e->now), e->now).ms - late.ms);
+    }
+    record_put_number(records, RECORD_PUT);
+    record_put_number(records, db);
+    record_put_text(records, key_slice(&e->key));
+    recording_item(records, e);
 }
 
 static void visit(void *arg, struct store_edit *e)
 {
     struct aside_walk *w = arg;
+    const struct aside_keys *keys = &w->job->keys;
 
     if (!is_wanted(w->job, e))
         return;
     w->keys++;
-    if (w->only_counts)
-        return;
-    if (w->time.ms != e->now.ms)
-        put_time(w, e->now);
-    record_put_number(&w->records, RECORD_PUT);
-    record_put_number(&w->records, w->job->keys.databases[e->key.db].number);
-    record_put_text(&w->records, key_slice(&e->key));
-    recording_item(&w->records, e);
+    if (!w->only_counts)
+        aside_put_item(&w->records, &w->time, keys->late, keys->databases[e->key.db].number, e);
 }
 
 /* Returns true if there are more keys. If the caller has given up, the step may have read other items than
@@ -94,27 +94,34 @@ static bool step(struct aside_walk *w)
     return false;
 }
 
-/* These return false on failure, with the reason in errno. */
-static bool write_frame(struct aside_walk *w, struct frame_writer *file)
+bool aside_write_frame(struct out *records, struct frame_writer *file)
 {
-    size_t most = 2 * w->records.pins_len + 1;
-    struct iovec *parts = w->records.failed ? NULL : calloc(most, sizeof *parts);
+    size_t most = 2 * records->pins_len + 1;
+    struct iovec *parts = records->failed ? NULL : calloc(most, sizeof *parts);
     bool ok = parts != NULL && frame_writer_append(file, FILE_FRAME_RECORDS, parts,
-                                                   (size_t)out_iovecs(&w->records, parts, (int)most));
+                                                   (size_t)out_iovecs(records, parts, (int)most));
     int error = parts != NULL ? errno : ENOMEM;
 
     free(parts);
-    out_clear(&w->records, 2 * (size_t)FRAME_BYTES);
-    w->time.ms = 0;
+    out_clear(records, 2 * (size_t)ASIDE_FRAME_BYTES);
     errno = error;
     return ok;
+}
+
+/* These return false on failure, with the reason in errno. */
+static bool write_frame(struct aside_walk *w, struct frame_writer *file)
+{
+    w->time.ms = 0;
+    return aside_write_frame(&w->records, file);
 }
 
 static bool write_keys(struct aside_walk *w, struct frame_writer *file)
 {
     record_put_number(&w->records, RECORD_BEGIN);
-    while (step(w)) {
-        if (out_pending(&w->records) >= FRAME_BYTES && !write_frame(w, file))
+    if (w->local == NULL && !(write_frame(w, file) && aside_items_write(w->job, file, &w->keys)))
+        return false;
+    while (w->local != NULL && step(w)) {
+        if (out_pending(&w->records) >= ASIDE_FRAME_BYTES && !write_frame(w, file))
             return false;
     }
     w->job->has_read = true;
@@ -139,36 +146,38 @@ static bool write_file(struct aside_walk *w, const char *path)
     return ok;
 }
 
-static void log_failure(const struct losses *l, const char *reason)
+void aside_log_failure(const struct losses *l, const char *reason)
 {
     log_event(LOG_LEVEL_WARNING, "kept_keys_not_set_aside", "path=\"%s\" reason=\"%s\"",
               LOG_STRING(l->directory), reason);
 }
 
-static void set_aside(struct aside_job *job, struct store_local *local, uint64_t keys)
+static bool set_aside(struct aside_job *job, struct store_local *local, uint64_t keys)
 {
     struct losses *l = job->losses;
     struct aside_walk w = {.job = job, .local = local};
     unsigned number = ++l->last_begun;
     char path[ASIDE_PATH_MAX];
+    bool ok;
 
     snprintf(path, sizeof path, "%s/%06u-%s" ASIDE_ENDING, l->directory, number, job->keys.kind);
-    if (write_file(&w, path)) {
+    if ((ok = write_file(&w, path))) {
         log_event(LOG_LEVEL_WARNING, "kept_keys_set_aside",
                   "keys=%llu of=%llu path=\"%s\" restore=\"%s " ASIDE_KIND_OPTION "%s\"",
-                  (unsigned long long)w.keys, (unsigned long long)keys, LOG_STRING(path),
-                  LOG_STRING(l->command), job->keys.kind);
+                  (unsigned long long)w.keys, (unsigned long long)(local != NULL ? keys : w.keys),
+                  LOG_STRING(path), LOG_STRING(l->command), job->keys.kind);
         losses_add_file(l, number, aside_kind_of(job->keys.kind), w.keys);
         aside_files_tidy(l);
     } else {
-        log_failure(l, strerror(errno));
+        aside_log_failure(l, strerror(errno));
     }
     out_free(&w.records);
+    return ok;
 }
 
 static void report_without_file(struct losses *l, const struct aside_keys *keys, const char *reason)
 {
-    log_failure(l, reason);
+    aside_log_failure(l, reason);
     for (unsigned g = 0; g < GRANULES_DEFAULT; g++) {
         if (keys->granules[g] && keys->skips_kept[g])
             losses_add_failover(l, g);
@@ -196,10 +205,21 @@ static void *run_writing(void *arg)
                       ? "a standby may have taken these keys over. Restore them only if they are missing"
                       : "the cluster goes on without these keys");
         losses_add_dropped(job->losses, job->keys.granules, count.keys);
-        set_aside(job, count.local, count.keys);
+        (void)set_aside(job, count.local, count.keys);
     }
     store_local_free(&count.local);
     job->has_read = true;
+    job->is_running = false;
+    return NULL;
+}
+
+static void *run_writing_items(void *arg)
+{
+    struct aside_job *job = arg;
+
+    pthread_setname_np(pthread_self(), "set-aside");
+    job->keys.kind = aside_kind_name(ASIDE_OWN);
+    aside_items_end(job->losses, !set_aside(job, NULL, 0));
     job->is_running = false;
     return NULL;
 }
@@ -266,6 +286,11 @@ bool aside_begin_tidying(struct losses *l)
     return start(l, run_tidying, NULL) != NULL;
 }
 
+bool aside_begin_items(struct losses *l)
+{
+    return start(l, run_writing_items, NULL) != NULL;
+}
+
 static bool has_timed_out(struct aside_job *job, int64_t max_wait_ms, int64_t max_stalled_ms)
 {
     int64_t now_ms = clock_ticks_ms();
@@ -284,7 +309,7 @@ bool aside_may_drop(struct aside_job **job, bool is_urgent)
     if (!(*job)->has_read) {
         if (!has_timed_out(*job, is_urgent ? URGENT_MS : MAX_WAIT_MS, STALLED_MS))
             return false;
-        log_failure((*job)->losses, "the disk is too slow, so the file will lack some keys");
+        aside_log_failure((*job)->losses, "the disk is too slow, so the file will lack some keys");
     }
     (*job)->is_awaited = false;
     *job = NULL;
@@ -320,6 +345,8 @@ static bool is_worth_waiting(struct losses *l)
 
 bool losses_finish(struct losses *l)
 {
+    if (l != NULL)
+        aside_items_tick(l, true);
     if (!losses_are_writing(l))
         return true;
     for (unsigned i = 0; i < ASIDE_JOBS_MAX; i++)
@@ -330,7 +357,7 @@ bool losses_finish(struct losses *l)
     }
     if (!losses_are_writing(l))
         return true;
-    log_failure(l, "the disk is too slow, so the node exits before the file is complete");
+    aside_log_failure(l, "the disk is too slow, so the node exits before the file is complete");
     return false;
 }
 

@@ -61,6 +61,9 @@ struct aside_job *aside_begin(struct losses *losses, const struct aside_keys *ke
 /* Call it at least ten times a second. Returns true, and sets *job to NULL, when the keys may be dropped.
  * *job may be NULL already. `is_urgent` shortens the wait, because clients wait for these granules. */
 bool aside_may_drop(struct aside_job **job, bool is_urgent);
+/* For a single last copy that cannot wait: copies the item of an open edit if it is unevictable, and reports
+ * it. Items that are added within a second of each other share a file. `losses` may be NULL. */
+void aside_add_item(struct losses *losses, struct store_edit *edit);
 /* Returns true if some caller waits for a job. */
 bool aside_is_awaited(const struct losses *losses);
 

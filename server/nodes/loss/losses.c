@@ -52,6 +52,7 @@ struct losses *losses_new(struct server *server, const char *own_file, const str
     l->server = server;
     pthread_mutex_init(&l->starting, NULL);
     pthread_mutex_init(&l->lock, NULL);
+    pthread_mutex_init(&l->items.lock, NULL);
     address_print(node, l->node);
     address_print(node, address);
     host += address[0] == '[';
@@ -70,6 +71,8 @@ void losses_free(struct losses **losses)
     if (l == NULL)
         return;
     aside_join_all(l);
+    aside_items_end(l, true);
+    pthread_mutex_destroy(&l->items.lock);
     pthread_mutex_destroy(&l->starting);
     pthread_mutex_destroy(&l->lock);
     free(l);
@@ -159,6 +162,7 @@ void losses_add_file(struct losses *l, unsigned number, enum aside_kind kind, ui
 
 void losses_log(struct losses *l)
 {
+    aside_items_tick(l, false);
     LOCKED(&l->lock);
 
     if (l->log_at_ms == 0 || clock_ticks_ms() < l->log_at_ms)

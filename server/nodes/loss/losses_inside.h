@@ -8,6 +8,7 @@
 #include "server/nodes/loss/aside.h"
 
 enum { ASIDE_JOBS_MAX = 8, ASIDE_FILES_MAX = 16, ASIDE_PATH_MAX = PATH_MAX + NAME_MAX + 16 };
+enum { ASIDE_FRAME_BYTES = 256 * 1024 };
 enum { SLOTS_PER_GRANULE = SLOTS / GRANULES_DEFAULT };
 
 struct aside_job {
@@ -32,6 +33,17 @@ struct loss_report {
     bool is_concerned[GRANULES_DEFAULT];    /* also if another node reports it */
 };
 
+/* The items of aside_add_item() that are not written yet. */
+struct aside_items {
+    pthread_mutex_t lock;
+    struct aside_frame *frames;
+    size_t bytes;                    /* that these frames have copied */
+    uint64_t unreported, uncopied;   /* `uncopied`: those of them for which there was no memory */
+    bool granules[GRANULES_DEFAULT]; /* of the unreported ones */
+    int64_t added_ms, reported_ms;
+    bool has_writer, is_finishing;
+};
+
 struct losses {
     struct server *server;
     char node[ADDRESS_TEXT_MAX];
@@ -42,6 +54,7 @@ struct losses {
 
     pthread_mutex_t starting; /* held while a thread looks for a free job */
     struct aside_job jobs[ASIDE_JOBS_MAX];
+    struct aside_items items;
 
     pthread_mutex_t lock; /* for the rest */
     struct loss_report report;
@@ -64,7 +77,24 @@ void losses_add_file(struct losses *l, unsigned number, enum aside_kind kind, ui
 
 /* Lets a thread call aside_files_tidy(). Returns false if none is available. */
 bool aside_begin_tidying(struct losses *l);
+/* The same for a file that aside_items_write() fills. */
+bool aside_begin_items(struct losses *l);
 void aside_join_all(struct losses *l);
+/* Appends the record of an item. *time is that of the last record in this frame, or 0. */
+void aside_put_item(struct out *records, instant *time, span late, unsigned db, struct store_edit *edit);
+/* Writes the records, and empties them. Returns false on failure, with the reason in errno. */
+struct frame_writer;
+bool aside_write_frame(struct out *records, struct frame_writer *file);
+void aside_log_failure(const struct losses *l, const char *reason);
+
+/* ---- aside_items.c ---- */
+
+/* Reports new items, and starts their thread. `is_last`: no more items will come. */
+void aside_items_tick(struct losses *l, bool is_last);
+/* Writes items until no more come, and counts them. Fails like aside_write_frame(). */
+bool aside_items_write(struct aside_job *job, struct frame_writer *file, uint64_t *keys);
+/* The thread calls it last. After a failure, it drops the items that wait. */
+void aside_items_end(struct losses *l, bool has_failed);
 
 /* ---- aside_files.c; these wait for the disk ---- */
 

@@ -12,6 +12,7 @@
 #include "server/nodes/handover/retention.h"
 #include "server/nodes/handover/joint/joint_inside.h"
 #include "server/nodes/locations/joint_keys.h"
+#include "server/nodes/loss/aside.h"
 #include "server/store/eviction/moved.h"
 
 enum {
@@ -157,13 +158,39 @@ uint64_t hosting_for(struct worker *w, uint8_t db, struct slice name)
 
 /* ---- arriving and leaving ---- */
 
+static bool is_valid(const struct server *server, const struct note *note)
+{
+    struct joint_keys_host host = joint_keys_host(server->joint_keys, host_granule(note->party));
+
+    return note->party == host.own || note->party == host.adopted;
+}
+
+/* A standby has taken a noted guest over, unless the granule of its host has lost its items. */
+static bool is_last_copy(struct server *server, const struct key *key)
+{
+    const struct routes *r;
+    struct note note;
+    bool is_lost;
+
+    if (!notes_get(server->notes, NOTE_GUEST, key, &note))
+        return joint_keys_has_only_copy(server->joint_keys, key->db, key_slice(key));
+    if (is_valid(server, &note) || (r = routes_pin_current(server)) == NULL)
+        return false;
+    is_lost = r->losses[host_granule(note.party)] != note.local;
+    routes_unpin(&r);
+    return is_lost;
+}
+
 static void drop_item(struct server *server, struct store_local *local, const struct key *key)
 {
+    bool sets_aside = is_last_copy(server, key);
     struct store_edit e;
 
     if (notes_get(server->notes, NOTE_GUEST, key, NULL))
         (void)notes_record(server, local, NOTE_GUEST, key, NULL, false);
     store_edit_begin(server->store, local, key, clock_items(), &e);
+    if (sets_aside)
+        aside_add_item(control_losses(server), &e);
     store_edit_drop_moved(&e);
     store_edit_end(&e);
     journal_end_notes(server->journal, local);
@@ -174,7 +201,7 @@ bool hosting_store(struct worker *w, const struct key *key, const struct wire_it
                    uint64_t settled, uint64_t host, uint64_t stay)
 {
     struct server *server = w->server;
-    struct note note = {.party = host, .number = stay};
+    struct note note = {.party = host, .number = stay, .local = w->routes.routes->losses[host_granule(host)]};
 
     changes_arrived(server, key);
     retention_make_way(server, w->exec.local, key);
@@ -188,13 +215,6 @@ bool hosting_store(struct worker *w, const struct key *key, const struct wire_it
         counter_add(&w->counters, joined_lost, 1);
     journal_end_notes(server->journal, w->exec.local);
     return true;
-}
-
-static bool is_valid(const struct server *server, const struct note *note)
-{
-    struct joint_keys_host host = joint_keys_host(server->joint_keys, host_granule(note->party));
-
-    return note->party == host.own || note->party == host.adopted;
 }
 
 void hosting_put_away(struct server *server, struct store_local *local, const struct key *key)

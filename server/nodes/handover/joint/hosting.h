@@ -40,8 +40,8 @@ uint64_t hosting_for(struct worker *w, uint8_t db, struct slice name);
 struct wire_item;
 bool hosting_store(struct worker *w, const struct key *key, const struct wire_item *wire_item,
                    uint64_t settled, uint64_t host, uint64_t stay);
-/* Removes the item of a guest that this node does not serve. If its note is valid, the item is retained. Call
- * it inside the gate, and before the guest is forgotten. */
+/* Removes the item of a guest that this node does not serve. If its note is valid, the item is retained. A
+ * last copy is set aside. Call it inside the gate, and before the guest is forgotten. */
 void hosting_put_away(struct server *server, struct store_local *local, const struct key *key);
 
 /* Answers a BACK that names a host. `keys` is the rest of its body. */
