@@ -66,7 +66,6 @@ class Weather:
         self.survivors, self.lone_faults = [], []  # of the step `lone_fault`: the nodes that notice it now, and its times
         self.has_replaced = False  # a node has come back without its state file
         self.looks, self.away = [], set()  # for standby_steps.py: what nodes have said about their protection, and its victims
-        self.declares_keys = False         # no undeclared keys now
         self.bystanders = []               # the clients that voter_steps.py tells about its faults
         self.last_copies = []              # the same for loss_steps.py
         self.deleters = []                 # the clients of the step `failed_deletes`
