@@ -112,6 +112,8 @@ struct cluster_hooks {
     /* Returns false if a draining node that has given away all granules should stay for a moment. May be
      * NULL. */
     bool (*may_leave)(void *owner);
+    /* Returns true if borrowed keys of a draining node are going home, which needs leases. May be NULL. */
+    bool (*returns_keys)(void *owner);
     /* Returns true if this node will save its items when it has left. May be NULL. */
     bool (*saves)(void *owner);
     /* This node serves a granule without some or all of its earlier items. `had_holder` is false after a

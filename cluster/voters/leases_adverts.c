@@ -32,6 +32,12 @@ void leases_say(struct cluster *c, const struct address *to, const struct voter_
         c->out.send_datagram(c->out.ctx, to, (struct slice){room, voter_message_write(m, room)});
 }
 
+static bool moves_keys(const struct cluster *c)
+{
+    return claims_are_open(c) || (c->draining && !c->left && c->hooks.returns_keys != NULL &&
+                                  c->hooks.returns_keys(c->hooks.owner));
+}
+
 /* Returns what this node says about itself, except NODE_MOVES. */
 static unsigned own_flags(const struct cluster *c)
 {
@@ -51,7 +57,7 @@ static void tell(struct cluster *c, const struct address *to, bool asks)
                               .seeds = c->leases->first_list,
                               .record = c->leases->record};
 
-    m.flags = (uint8_t)(own_flags(c) | (asks ? NODE_ASKS : 0U) | (claims_are_open(c) ? NODE_MOVES : 0U));
+    m.flags = (uint8_t)(own_flags(c) | (asks ? NODE_ASKS : 0U) | (moves_keys(c) ? NODE_MOVES : 0U));
     leases_say(c, to, &m);
 }
 

@@ -37,7 +37,7 @@ enum {
     NODE_STOPS = 4,
     /* the node has no state file or cannot write it, so it cannot be a voter of later records */
     NODE_FORGETS = 8,
-    NODE_MOVES = 16, /* granules are on the way to or from the node */
+    NODE_MOVES = 16, /* granules or borrowed keys are on the way to or from the node */
     /* its disk is full or fails. Without NODE_FORGETS, it still writes its state file */
     NODE_DISK_IS_BAD = 32,
     NODE_NEEDS_VOTE_FILE = 64, /* as a voter; it can also write its state file, and does not stop */

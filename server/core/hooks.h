@@ -71,8 +71,9 @@ enum departure {
     DEPARTURE_FREE,
     DEPARTURE_WAITS, /* keys are at the joint node, or another node has not confirmed that it has stored some
                       */
-    DEPARTURE_IS_STANDBY, /* another node is still making a new replica */
-    DEPARTURE_NO_ROOM     /* another node has just had no room for a kept key of this one */
+    DEPARTURE_IS_STANDBY,   /* another node is still making a new replica */
+    DEPARTURE_RETURNS_KEYS, /* like DEPARTURE_WAITS, for keys that may be unevictable and can still arrive */
+    DEPARTURE_NO_ROOM       /* another node has just had no room for a kept key of this one */
 };
 
 /* The state of this node's manifest, as the functions of cluster/cluster.h report it. */

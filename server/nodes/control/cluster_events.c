@@ -99,6 +99,7 @@ struct cluster_hooks events_hooks(struct control *c)
                                .let_go = publish_let_go,
                                .voters = on_voters,
                                .saves = drain_saves,
+                               .returns_keys = drain_returns_keys,
                                .lost = on_lost,
                                .failed_over = on_failed_over,
                                .may_leave = drain_may_leave};

@@ -174,6 +174,7 @@ void drain_note_member(struct control *control, enum member_event event, const s
 void drain_end(struct control *control);
 /* Leaves the cluster at once. */
 void drain_leave(struct control *control);
+bool drain_returns_keys(void *owner);
 bool drain_may_leave(void *owner);
 bool drain_saves(void *owner);
 /* Returns true if cluster-drain-timeout begins again whenever items move. Any thread may call it. */

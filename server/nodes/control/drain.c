@@ -146,6 +146,13 @@ bool drain_may_leave(void *owner)
     return (leaving == DEPARTURE_FREE && has_no_loans) || clock_ticks_ms() >= c->joint_keys_until_ms;
 }
 
+bool drain_returns_keys(void *owner)
+{
+    const struct control *c = owner;
+
+    return hooks.departure(c->server) == DEPARTURE_RETURNS_KEYS;
+}
+
 bool drain_saves(void *owner)
 {
     const struct control *c = owner;
@@ -172,6 +179,13 @@ static void tell_delay(struct control *c, int64_t now)
         (long long)(c->drain_until_ms - now) / 1000, LOG_STRING(c->status.disk_advice));
 }
 
+/* The voters wait for all borrowed keys, so no node may wait for them before it stops borrowing. */
+static bool is_needed_by_others(struct control *c)
+{
+    joint_keys_shut(c->server->joint_keys);
+    return cluster_is_moving(c->cluster) || !drain_may_leave(c);
+}
+
 /* If other nodes still pull keys, the drain has merely timed out. Otherwise, this node may be cut off. */
 static bool may_have_failed_over(struct control *c)
 {
@@ -181,6 +195,8 @@ static bool may_have_failed_over(struct control *c)
 /* If the whole cluster stops, drain_end() decides about the keys instead. */
 static void set_aside_at_stop(struct control *c)
 {
+    if (drain_saves(c) && joint_keys_sizes(c->server->joint_keys).guests > 0) /* no save-file has them */
+        c->has_lost_in_drain = c->waited;
     if (cluster_will_save(c->cluster) ||
         !(control_sees_others(c, 1) || (!drain_saves(c) && somebody_may_return(c))))
         return;
@@ -206,7 +222,7 @@ void drain_follow(struct control *c, int64_t now)
      * some may still be on their way. */
     if (!gone && now < c->drain_until_ms &&
         (control_sees_others(c, 1) || now < c->newcomer_until_ms || somebody_may_return(c) ||
-         cluster_is_moving(c->cluster) || !drain_may_leave(c))) {
+         is_needed_by_others(c))) {
         tell_delay(c, now);
         supervisor_ask_for_time();
         return;

@@ -10,6 +10,7 @@
 #include "server/nodes/handover/handover_inside.h"
 #include "server/nodes/handover/hidden.h"
 #include "server/nodes/handover/joint/hosting.h"
+#include "server/nodes/handover/stopping.h"
 #include "server/nodes/locations/joint_keys.h"
 #include "server/store/eviction/moved.h"
 
@@ -108,6 +109,7 @@ void handover_set_unsaved_aside(struct server *server, const struct cluster_kept
     }
     if (some)
         set_swept_aside(server);
+    stopping_set_guests_aside(server);
 }
 
 /* ---- dropping items ---- */

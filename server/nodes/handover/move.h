@@ -173,6 +173,10 @@ void move_give_cut_off(struct out *out);
  * second one if another node has lately had no room for an item of this one. */
 bool move_is_unconfirmed(struct server *server);
 bool move_was_refused(struct server *server);
+/* Returns true if this node has lately had no room for an item. */
+bool move_has_refused(struct server *server);
+/* Returns true if some unevictable items exist only in answers to living nodes. */
+bool move_has_last_copies(struct server *server);
 /* Returns how many unevictable items have left the store, but were lost on their way during the drain, or are
  * still unconfirmed. Retained items do not count. */
 uint64_t move_count_undelivered(struct server *server);

@@ -13,7 +13,6 @@ enum {
     ANSWER_MAX = 1 << 20, /* most bytes of items in one answer. The recipient asks again for the rest */
     PINNED_MIN = 16 * 1024,
     CONFIRM_MS = 5000, /* how long a node that stops waits until an answer is confirmed */
-    REFUSED_MS = 3000, /* a recipient without room asks again within this time */
 };
 
 /* ---- items ---- */
@@ -409,6 +408,11 @@ uint64_t move_count_undelivered(struct server *server)
     return unconfirmed + moves_of(server)->lost_in_drain;
 }
 
+bool move_has_last_copies(struct server *server)
+{
+    return reply_cache_last_copies(moves_of(server)->reply_cache) > 0;
+}
+
 /* Most answers to TAKE need no check, because the node waits until their granules are closed. But only a
  * receipt shows that a last copy has arrived. */
 bool move_is_unconfirmed(struct server *server)
@@ -416,7 +420,7 @@ bool move_is_unconfirmed(struct server *server)
     struct moves *ms = moves_of(server);
     instant lately = after(clock_steady(), (span){-CONFIRM_MS});
 
-    if (reply_cache_last_copies(ms->reply_cache) > 0)
+    if (move_has_last_copies(server))
         return true;
     return atomic_load(&ms->moved_ms) > lately.ms &&
            (reply_cache_is_open(ms->reply_cache, lately) || atomic_load(&ms->has_donors));

@@ -15,6 +15,7 @@ enum { MOVE_KIND = 31, MOVE_KIND_AGES = 32, MOVE_KIND_LOADS = 64, MOVE_KIND_RETA
 enum { TAKEN_WHAT = 3, TAKEN_UNEVICTABLE = 4, TAKEN_NOTED = 8, TAKEN_RANK_SHIFT = 4 };
 enum { TAKEN_LOADS = TAKEN_LATER | TAKEN_UNEVICTABLE, LOADS_HEAD = 5 }; /* no key begins with this byte */
 enum { REFUSALS = 256 };
+enum { REFUSED_MS = 3000 }; /* a recipient without room asks again within this time */
 
 struct moves {
     _Atomic int64_t moved_ms; /* when this node last took items, or answered a JOIN or BACK */
@@ -30,6 +31,7 @@ struct moves {
         _Atomic int64_t until_ms;
     } refusals[REFUSALS];
     _Atomic int64_t next_warning_ms;
+    _Atomic int64_t refuses_until_ms; /* see move_has_refused() */
     /* as the donor */
     struct reply_cache *reply_cache;
     _Atomic int64_t refused_until_ms; /* see move_was_refused() */

@@ -147,6 +147,7 @@ void move_note_no_room(struct worker *w, uint64_t hash, bool for_request)
 
     counter_add(&w->counters, handover_no_room, 1);
     hooks.on_no_room(w->server);
+    atomic_store(&ms->refuses_until_ms, w->steady.ms + REFUSED_MS);
     if (for_request) {
         atomic_store(&ms->refusals[hash % REFUSALS].hash, hash);
         atomic_store(&ms->refusals[hash % REFUSALS].until_ms, w->steady.ms + REFUSAL_MS);
@@ -156,6 +157,11 @@ void move_note_no_room(struct worker *w, uint64_t hash, bool for_request)
         log_event(LOG_LEVEL_WARNING, "keys_wait_for_room",
                   "advice=\"raise maxmemory, or add a node\": this node is full of keys that it must not "
                   "evict, so more of them stay at other nodes");
+}
+
+bool move_has_refused(struct server *server)
+{
+    return clock_steady().ms < atomic_load(&moves_of(server)->refuses_until_ms);
 }
 
 bool move_lacks_room(const struct worker *w, uint64_t hash)

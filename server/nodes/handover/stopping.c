@@ -9,12 +9,41 @@
 
 enum { LOOK = 1024 }; /* number of items that are looked at while a shard is locked */
 
+static bool lives(void *arg, const struct node_id *node)
+{
+    const struct routes *r = arg;
+
+    return view_lives(r->view, view_find(r->view, node));
+}
+
+static bool has_home(void *arg, uint8_t db, struct slice name, const struct note *note)
+{
+    (void)db;
+    (void)note;
+    return routes_holder(arg, slot_of_key(name)) < ROUTE_HERE;
+}
+
+/* No fixed time suits all sizes of keys. But a node that waits in vain may be killed before it has saved. */
+static bool returns_keys(struct server *server)
+{
+    void *r = (void *)(uintptr_t)atomic_load(&server->routes); /* only this thread replaces the routes */
+    struct out names = {0};
+    bool returns = r != NULL && store_spares_keys(server->store) && !move_has_refused(server) &&
+                   (joint_keys_has_partner(server->joint_keys, lives, r) || move_has_last_copies(server) ||
+                    notes_select(server->notes, NOTE_GUEST, has_home, r, 1, &names) > 0);
+
+    out_free(&names);
+    return returns;
+}
+
 enum departure stopping_look(struct server *server)
 {
     struct joint_keys_sizes sizes = joint_keys_sizes(server->joint_keys);
 
     if (move_was_refused(server))
         return DEPARTURE_NO_ROOM;
+    if (returns_keys(server))
+        return DEPARTURE_RETURNS_KEYS;
     return sizes.away + sizes.guests + notes_count(server->notes, NOTE_GUEST) > 0 ||
                    move_is_unconfirmed(server)
                ? DEPARTURE_WAITS
@@ -93,4 +122,30 @@ void stopping_set_aside(struct server *server, bool is_unconfirmed)
         keys.kind = aside_kind_name(ASIDE_UNCONFIRMED);
     h->has_stopped = true;
     (void)aside_begin(control_losses(server), &keys);
+}
+
+static bool include_guest(void *arg, struct slice name)
+{
+    struct aside_keys *keys = arg;
+
+    keys->granules[slot_of_key(name) / (SLOTS / GRANULES_DEFAULT)] = true;
+    return false;
+}
+
+static bool include_noted(void *arg, uint8_t db, struct slice name, const struct note *note)
+{
+    (void)db;
+    (void)note;
+    return include_guest(arg, name);
+}
+
+void stopping_set_guests_aside(struct server *server)
+{
+    struct aside_keys keys = handover_own_keys(server);
+    struct out none = {0};
+
+    joint_keys_dismiss(server->joint_keys, include_guest, &keys, NULL);
+    (void)notes_select(server->notes, NOTE_GUEST, include_noted, &keys, SIZE_MAX, &none);
+    if (memchr(keys.granules, true, sizeof keys.granules) != NULL)
+        (void)aside_begin(control_losses(server), &keys);
 }

@@ -12,5 +12,7 @@ enum departure stopping_look(struct server *server);
 uint64_t stopping_count_lost(struct server *server, bool saves, bool is_pulled_from);
 /* Implements hooks.set_all_aside. */
 void stopping_set_aside(struct server *server, bool is_unconfirmed);
+/* For a node that has written its save-file, which lacks the guests that could not go home. */
+void stopping_set_guests_aside(struct server *server);
 
 #endif

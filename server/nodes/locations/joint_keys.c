@@ -198,6 +198,24 @@ struct joint_keys_sizes joint_keys_sizes(const struct joint_keys *j)
     return (struct joint_keys_sizes){atomic_load(&j->away_len), atomic_load(&j->guests_len)};
 }
 
+bool joint_keys_has_partner(struct joint_keys *j, bool (*lives)(void *arg, const struct node_id *node),
+                            void *arg)
+{
+    const struct home *gone = NULL;
+    LOCKED(&j->lock);
+
+    for (const struct recipient *r = j->recipients; r < j->recipients + RECIPIENTS_MAX; r++) {
+        if (r->keys > 0 && lives(arg, &r->id))
+            return true;
+    }
+    for (const struct guest *g = j->guests; g != NULL; g = g->hh.next) {
+        if (g->home != gone && lives(arg, &g->home->id))
+            return true;
+        gone = g->home;
+    }
+    return false;
+}
+
 bool joint_keys_has_granted(struct joint_keys *j, uint64_t number)
 {
     LOCKED(&j->lock);
