@@ -177,6 +177,10 @@ unsigned joint_keys_next_back(struct joint_keys *joint_keys, struct joint_keys_b
 void joint_keys_on_back(struct joint_keys *joint_keys, uint8_t db, struct slice name, uint64_t number);
 /* The same for a noted key whose host is lost. joint_keys_each_lost() then visits it. */
 void joint_keys_on_lost(struct joint_keys *joint_keys, uint8_t db, struct slice name, uint64_t number);
+/* The joint node may have sent the key in an answer that this node no longer waits for. */
+void joint_keys_on_answer_lost(struct joint_keys *joint_keys, uint8_t db, struct slice name);
+/* Like joint_keys_on_back(), if there is no item. After a lost answer, the key counts as lost instead. */
+void joint_keys_on_no_item(struct joint_keys *joint_keys, uint8_t db, struct slice name, uint64_t number);
 /* Returns true if this node waits for this item. `number` is the one that joint_keys_leaves() got. */
 bool joint_keys_awaits(struct joint_keys *joint_keys, uint8_t db, struct slice name, uint64_t number);
 /* There was no answer, or the joint node needs the key for a moment longer. `gone`: another process of the

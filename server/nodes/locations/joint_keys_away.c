@@ -335,6 +335,24 @@ void joint_keys_on_lost(struct joint_keys *j, uint8_t db, struct slice name, uin
         lose(j, a);
 }
 
+void joint_keys_on_answer_lost(struct joint_keys *j, uint8_t db, struct slice name)
+{
+    LOCKED(&j->lock);
+    struct away *a = find_away(j, db, name);
+
+    if (a != NULL && a->asked)
+        a->is_in_doubt = true;
+}
+
+void joint_keys_on_no_item(struct joint_keys *j, uint8_t db, struct slice name, uint64_t number)
+{
+    LOCKED(&j->lock);
+    struct away *a = find_away(j, db, name);
+
+    if (a != NULL && a->asked && a->number == number)
+        (a->is_in_doubt ? lose : joint_keys_drop_away)(j, a);
+}
+
 void joint_keys_on_stuck(struct joint_keys *j, instant until)
 {
     j->stuck_until_ms = until.ms;

@@ -33,6 +33,7 @@ struct away {
     uint64_t number, host;        /* host 0: the key is not noted */
     bool comes_back, asked;       /* the joint node was asked to send it back, and has not answered yet */
     bool is_outdated;             /* see joint_keys_outdate() */
+    bool is_in_doubt;             /* see joint_keys_on_answer_lost() */
     struct away *next, *prev;     /* in `wanted`, unless it was asked */
     struct away *before, *behind; /* in its stretch */
     uint32_t place;

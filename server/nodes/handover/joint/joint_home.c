@@ -141,6 +141,16 @@ static void note_stuck(struct worker *w)
                         after(w->steady, (span){1000 / option_live(w->exec.options, hz) + ANSWER_MS}));
 }
 
+/* Returns true if the move has ended although the joint node may still execute it (move.h, rule 4). That node
+ * may be back before its grant ends, and then answers the next question without the items. */
+static bool is_abandoned(const struct question *q, const struct call_answer *answer)
+{
+    const struct view *view = q->worker->routes.routes->view;
+
+    return answer->end == CALL_BUSY ||
+           (answer->end == CALL_LOST && !view_lives(view, view_find(view, &q->to)));
+}
+
 /* The joint node has answered, or the question has failed. */
 static void take_back(struct worker *w, void *arg, const struct call_answer *answer)
 {
@@ -168,6 +178,8 @@ static void take_back(struct worker *w, void *arg, const struct call_answer *ans
         if (is_host(process) && (gone || (valid && what <= TAKEN_WIRE_ITEM))) {
             take_noted(q, &key, number, gone, what, &wire_item);
         } else if (!valid || what == TAKEN_LATER) {
+            if (is_abandoned(q, answer))
+                joint_keys_on_answer_lost(j, db, name);
             joint_keys_on_not_back(j, db, name, gone, w->steady);
             if (valid && wire_item.trip.is_noted)
                 note_stuck(w);
@@ -177,7 +189,7 @@ static void take_back(struct worker *w, void *arg, const struct call_answer *ans
         } else if (joint_keys_awaits(j, db, name, number)) { /* else it was given up, and may be too old */
             joint_store_item(w, &key, what == TAKEN_WIRE_ITEM ? &wire_item : NULL, q->settled);
             if (joint_keys_awaits(j, db, name, number))
-                joint_keys_on_back(j, db, name, number);
+                (what == TAKEN_WIRE_ITEM ? joint_keys_on_back : joint_keys_on_no_item)(j, db, name, number);
             else /* a sweep has begun meanwhile, and may have missed the item */
                 joint_store_item(w, &key, NULL, q->settled);
         }
