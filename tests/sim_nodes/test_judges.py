@@ -452,13 +452,16 @@ class Bystanders(Judge):
 
 
 class LastCopies(Judge):
-    def check(self, read, crashed=(), in_files=(), signs=last_copy_history.SIGNS):
-        return last_copy_history.check([([read], {"key": {1, 2}}, set(crashed), in_files, signs)])
+    def check(self, read, crashed=(), in_files=(), signs=last_copy_history.SIGNS, is_pessimistic=False):
+        return last_copy_history.check([([read], {"key": {1, 2}}, set(crashed), in_files, signs, is_pessimistic)])
 
     def test_a_lost_key_is_in_a_file_unless_all_its_nodes_have_crashed(self):
         self.finds("the last copy of a kept key was destroyed", self.check(miss(9), crashed=[1]))
         self.finds(None, self.check(miss(9), crashed=[1, 2]))
         self.finds(None, self.check(miss(9), in_files=["key"]))
+
+    def test_a_pessimistic_report_excuses_no_silence(self):
+        self.finds("a loss of kept keys was not reported", self.check(miss(9), crashed=[1, 2], signs=set(), is_pessimistic=True))
 
     def test_only_a_loss_is_reported(self):
         self.finds("a loss of kept keys was not reported", self.check(miss(9), crashed=[1, 2], signs={"warning"}))
