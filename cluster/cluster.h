@@ -218,7 +218,7 @@ enum cluster_disk cluster_vote_disk(const struct cluster *);
  * no voters, if a majority of them answers, or if the node stops. */
 bool cluster_voters_are_lost(struct cluster *);
 
-/* Reports whether the option keep has rules. Only then does this node wait for the return of nodes that have
+/* Reports whether some keys are kept. Only then does this node wait for the return of nodes that have
  * vanished without a valid standby (granule/leases_wait.c). */
 void cluster_set_keeps_keys(struct cluster *, bool keeps_keys);
 /* Returns for how many granules it waits in this way. */

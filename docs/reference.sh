@@ -198,7 +198,7 @@ Field | Meaning
 `store_live` | The size of all items. Eviction begins at `store_capacity`
 `client_memory` | Buffers and unread replies of clients, also in their sockets, at most `client_memory_max`
 `hung_up_clients` | Clients that have disconnected while a request still waits
-`kept_keys`, `kept_bytes` | Kept keys and their memory, at most `kept_bytes_max`. Both include replicas, whose number is `kept_replica_keys`
+`kept_keys`, `kept_bytes` | Kept keys and their memory, at most `kept_bytes_max`. Both include replicas, whose number is `kept_replica_keys`. `kept_by_policy` is 1 if `noeviction` selects them
 `kept_refused` | Writes that `keep-memory` has refused
 `kept_protected` | Whether the kept keys have [a valid replica](GUARANTEES.md#when-a-node-has-no-valid-replica). `kept_unprotected_reason` says why not, and `kept_protected_changed_seconds_ago` for how long
 `journal_groups`, `journal_bytes` | Recorded changes of kept keys, and their size

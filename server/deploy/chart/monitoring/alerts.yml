@@ -50,7 +50,7 @@ groups:
         annotations:
           summary: "The kept keys of {{ $labels.instance }} use over 90 % of keep-memory"
           runbook: "docs/TROUBLESHOOTING.md#corralkeepmemorynearlyfull"
-          description: "When it is used up, new sessions and jobs are refused. Raise keep-memory, or look for a queue that grows."
+          description: "When it is used up, new sessions and jobs are refused. Raise keep-memory (with noeviction: maxmemory), or look for a queue that grows."
       - alert: CorralJournalFailing
         expr: corral_aof_failing > 0
         for: 1m
