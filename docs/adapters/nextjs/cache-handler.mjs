@@ -6,8 +6,9 @@
 import { drop, read, write } from './tagged-cache.mjs';
 
 export default class CacheHandler {
-  async get(key, { softTags = [] } = {}) {
-    return (await read(key, softTags)) ?? null;
+  // Routes that fetch the same URL share an entry, even if they give it different tags. So the reader's tags count, too.
+  async get(key, { tags = [], softTags = [] } = {}) {
+    return (await read(key, [...tags, ...softTags])) ?? null;
   }
 
   async set(key, value, { tags = [], cacheControl } = {}) {

@@ -28,34 +28,38 @@ const HORIZON = '';
 const shared = (globalThis.corralState ??= { isCorral: undefined, undropped: new Set(), retry: undefined, warnedAt: 0 });
 const redis = (globalThis.corralConnection ??= connect());
 
-/** Returns a stored entry, or undefined. The paths are tags that the reader knows, and the entry may not have. */
-export async function read(key, paths = []) {
+/** Returns a stored entry, or undefined. The reader may know tags and paths that the entry does not have. */
+export async function read(key, readerTags = []) {
   try {
     await ready();
-    const [[bytes], pathsDropped] = await Promise.all([redis.mgetBuffer(prefix + key), lastDrop(paths)]);
+    const [[bytes], readerDrop] = await Promise.all([redis.mgetBuffer(prefix + key), lastDrop(readerTags)]);
     if (!bytes) return undefined;
     const { storedAt, compare, ...entry } = v8.deserialize(bytes);
-    return storedAt > pathsDropped && storedAt > (await lastDrop(compare)) ? entry : undefined;
+    return storedAt > readerDrop && storedAt > (await lastDrop(compare)) ? entry : undefined;
   } catch (error) {
     warn(error);
     return undefined;
   }
 }
 
-/** Stores an entry for some seconds. If storedAt is given, what was dropped since then counts. */
-export async function write(key, entry, tags = [], seconds = YEAR, storedAt = undefined) {
+/** Stores an entry for some seconds. If begunAt is given, what was dropped since then counts. */
+export async function write(key, entry, tags = [], seconds = YEAR, begunAt = undefined) {
   const now = Date.now();
-  storedAt ??= now;
+  const storedAt = begunAt ?? now;
   try {
     await ready();
     const names = [...new Set(tags)];
     const kept = (await isCorral()) ? names.splice(0, TAGS_MAX) : [];
+    // Readers do not compare the kept tags, and a drop that comes before the SET does not concern the entry.
+    const isOld = async () => begunAt !== undefined && begunAt <= (await lastDrop(kept));
+    if (await isOld()) return;
     const value = v8.serialize({ ...entry, storedAt, compare: names });
     const ttl = Math.max(1, Math.min(Math.ceil(seconds), YEAR));
     await Promise.all([
       startRecord(now - 1),
       redis.call('SET', prefix + key, value, 'EX', ttl, ...(kept.length > 0 ? ['TAGS', ...kept.map((t) => prefix + t)] : [])),
     ]);
+    if (await isOld()) await redis.del(prefix + key);
   } catch (error) {
     warn(error);
   }

@@ -40,6 +40,19 @@ await life(
     same('for its page', await pages.get('load', { kind: 'FETCH', softTags: ['_N_T_/x'] }), null);
     same('for another page', (await pages.get('load', { kind: 'FETCH', softTags: ['_N_T_/y'] })).value.kind, 'FETCH');
   },
+  async function tagsOfTheReader() {
+    const has = async (tag) => (await pages.get('url', { kind: 'FETCH', tags: [tag], softTags: [] })) !== null;
+    await pages.set('url', { kind: 'FETCH', data: {}, revalidate: 60 }, { fetchCache: true, tags: ['menu'] });
+    same('two routes share the entry', [await has('menu'), await has('product')], [true, true]);
+    await pages.revalidateTag('product');
+    same('dropped for the reader with that tag', [await has('menu'), await has('product')], [true, false]);
+  },
+  async function dropWhileFunctionRuns() {
+    const entry = { tags: ['late'], stale: 0, timestamp: Date.now(), expire: 600, revalidate: 600 };
+    await useCache.updateTags(['late']);
+    await useCache.set('late', Promise.resolve({ ...entry, value: new Blob(['old']).stream() }));
+    same('its result is old', await useCache.get('late', []), undefined);
+  },
   async function functions() {
     const entry = { tags: ['rows'], stale: 0, timestamp: Date.now(), expire: 600, revalidate: 600 };
     const text = async () => {
