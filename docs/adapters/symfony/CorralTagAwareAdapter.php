@@ -16,6 +16,7 @@ use Symfony\Component\Cache\Traits\RedisProxy;
 class CorralTagAwareAdapter extends RedisTagAwareAdapter
 {
     private const GROUPS_PER_COMMAND = 1000; // a node refuses more than 4,096
+    private const DEFAULT_TTL = 100 * 24 * 3600; // as in Symfony's class, so that a volatile- policy can evict all items
 
     private $connection;
     private $tagPrefix;
@@ -66,8 +67,7 @@ class CorralTagAwareAdapter extends RedisTagAwareAdapter
         $this->connection->multi(\Redis::PIPELINE);
         foreach ($ids as $id => $value) {
             $tags = $this->tagNames($values[$id]['tags'] ?? []);
-            $end = $lifetime > 0 ? ['EX', $lifetime] : [];
-            $this->connection->rawCommand('SET', $this->full($id), $value, ...$end, ...['TAGS'], ...$tags);
+            $this->connection->rawCommand('SET', $this->full($id), $value, 'EX', $lifetime > 0 ? $lifetime : self::DEFAULT_TTL, 'TAGS', ...$tags);
         }
         foreach (array_combine(array_keys($ids), $this->connection->exec() ?: array_fill(0, \count($ids), false)) as $id => $reply) {
             if (true !== $reply && 'OK' !== $reply) {

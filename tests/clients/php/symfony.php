@@ -87,6 +87,11 @@ life(
         same('the last of them', $found('page'), false);
         same('the same tag in another pool', $other->hasItem('page'), true);
     },
+    function () use ($pool, $client) {
+        $lasting = new (get_class($pool))($client, 'lasting');
+        same('save without a lifetime', $lasting->save($lasting->getItem('page')->set('x')->tag('pages')), true);
+        same('a volatile- policy may evict it', $client->ttl('lasting:page') > 8000000, true);
+    },
     function () use ($pool) {
         $away = new (get_class($pool))(RedisAdapter::createConnection('redis://127.0.0.1:' . AWAY_PORT, ['lazy' => true]), 'site');
         $away->setLogger(new Psr\Log\NullLogger());
