@@ -18,7 +18,7 @@ class Site < Rails::Application
   config.log_level = :error
   config.active_record.cache_versioning = false
   config.cache_store = :redis_cache_store, {
-    namespace: "app", pool_size: THREADS,
+    namespace: "app", **(Rails.gem_version >= Gem::Version.new("7.1") ? { pool: { size: THREADS } } : { pool_size: THREADS }),
     # Each connection goes to the next node, as through a load balancer. It has the timeouts that Rails gives it.
     redis: -> { ActiveSupport::Cache::RedisCacheStore.build_redis(url: "redis://127.0.0.1:#{PORTS.rotate!.first}") },
     error_handler: ->(exception:, **) { raise exception } # Rails would take an error for a miss

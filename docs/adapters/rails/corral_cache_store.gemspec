@@ -2,7 +2,7 @@
 
 Gem::Specification.new do |spec|
   spec.name = "corral_cache_store"
-  spec.version = "1.1.0"
+  spec.version = "1.1.1"
   spec.summary = "Rails' cache with tags, kept by Corral"
   spec.authors = ["The Corral authors"]
   spec.license = "BSD-2-Clause"

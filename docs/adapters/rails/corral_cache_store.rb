@@ -100,8 +100,15 @@ module Corral
           with_connection { |c| c.call(*command) }
         end
 
+        # Since Rails 7.1, the store may put a pool of its own around that of the application.
         def with_connection(&block)
-          redis.respond_to?(:with) ? redis.with(&block) : yield(redis)
+          return yield(redis) unless redis.respond_to?(:with)
+
+          redis.with { |connection| pool?(connection) ? connection.with(&block) : yield(connection) }
+        end
+
+        def pool?(connection)
+          defined?(::ConnectionPool) && [::ConnectionPool, ::ConnectionPool::Wrapper].any? { |kind| kind === connection }
         end
 
         def corral?

@@ -16,7 +16,12 @@ MEMCACHED = "127.0.0.1:#{ENV.fetch('MEMCACHE_PORT', nil)}"
 def rails(store, *address, **options)
   require 'active_support'
   require 'active_support/cache'
-  cache = ActiveSupport::Cache.lookup_store(store, *address, pool_size: READERS, pool_timeout: 30, **options)
+  pool = if ActiveSupport.version >= Gem::Version.new('7.1')
+           { pool: { size: READERS, timeout: 30 } }
+         else
+           { pool_size: READERS, pool_timeout: 30 }
+         end
+  cache = ActiveSupport::Cache.lookup_store(store, *address, **pool, **options)
   cache.read('any') # Rails makes the pool now. If many threads did this together, they could share a connection.
   ->(key, query) { cache.fetch(key, expires_in: LIFE_S) { query.call } }
 end

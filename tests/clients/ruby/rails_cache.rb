@@ -79,7 +79,8 @@ if ARGV[0] == 'adapter'
     connect = -> { Redis.new(url: "redis://127.0.0.1:#{REDIS_PORT}/2", timeout: 60) }
     { pool: ConnectionPool.new { connect.call }, wrapper: ConnectionPool::Wrapper.new { connect.call },
       connection: connect.call, block: connect }.each do |kind, redis|
-      own = ActiveSupport::Cache::CorralCacheStore.new(redis: redis)
+      options = kind == :pool ? { pool: false } : {} # Rails 7.1 and 7.2 cannot read from a pool inside their own
+      own = ActiveSupport::Cache::CorralCacheStore.new(redis: redis, **options)
       own.write('page', 'old', tags: 'shoes')
       same "written with a #{kind}", own.read('page'), 'old'
       own.delete_tags(%w[shoes hats])
