@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <ftw.h>
 #include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,6 +11,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "server/base/check.h"
 #include "server/base/machine.h"
 #include "server/tool/keygen.h"
 
@@ -227,8 +229,8 @@ static bool make_dir(struct up *up)
 
     if (asked == NULL) {
         snprintf(up->dir, sizeof up->dir, "%s/corral-up.XXXXXX", temporary != NULL ? temporary : "/tmp");
-        up->own_dir = true;
-        return mkdtemp(up->dir) != NULL || up_fail("cannot make", up->dir);
+        up->own_dir = mkdtemp(up->dir) != NULL;
+        return up->own_dir || up_fail("cannot make", up->dir);
     }
     if (mkdir(asked, 0755) != 0 && errno != EEXIST)
         return up_fail("cannot make", asked);
@@ -314,18 +316,20 @@ bool up_prepare(struct up *up)
 
 /* ---- the end ---- */
 
+static int remove_entry(const char *path, const struct stat *file, int kind, struct FTW *place)
+{
+    (void)file;
+    (void)kind;
+    (void)place;
+    (void)remove(path);
+    return 0;
+}
+
+/* The nodes add files of their own, such as the kept keys that they set aside when they stop. */
 void up_clean(const struct up *up)
 {
-    static const char *const ends[] = {"conf", "log", "state", "state.spare", "state.votes", "pid"};
-    char path[PATH_MAX];
+    enum { OPEN_DIRECTORIES = 4 };
 
-    for (unsigned i = 0; i < up->nodes; i++) {
-        for (size_t e = 0; e < sizeof ends / sizeof *ends; e++) {
-            up_name_file(up, i, ends[e], path);
-            unlink(path);
-        }
-    }
-    snprintf(path, sizeof path, "%s/secret", up->dir);
-    unlink(path);
-    rmdir(up->dir);
+    CHECK(up->own_dir);
+    (void)nftw(up->dir, remove_entry, OPEN_DIRECTORIES, FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
 }

@@ -33,7 +33,7 @@ bool up_choose_ports(struct up *up);
 /* Finds the program `corrald`, creates the folder, and writes the files of all nodes, which only their owner
  * can read. Prints an error and returns false if this fails. */
 bool up_prepare(struct up *up);
-/* Deletes the folder if this program has created it. */
+/* Deletes the folder with all its files. This program must have created it. */
 void up_clean(const struct up *up);
 
 /* Writes the path of a node's file, for example node-1.conf. `i` counts from 0. */

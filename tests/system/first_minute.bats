@@ -5,12 +5,13 @@ setup() { load helper; }
 teardown() { stop_all; }
 
 # Starts three nodes like `make run`. Sets $UP to the process, and the array UP_WORDS to its arguments.
-start_up()
+start_up() # [options in place of --dir]
 {
+    (($#)) || set -- --dir "$BATS_TEST_TMPDIR/up"
     MC_PORT=$(free_port 3)
     PORT=$(free_port 3)
     # The last options are for a busy machine, on which a node may freeze.
-    UP_WORDS=(up 3 --dir "$BATS_TEST_TMPDIR/up" --port "$PORT" --memcache-port "$MC_PORT" --cluster-port "$(free_port 6)"
+    UP_WORDS=(up 3 "$@" --port "$PORT" --memcache-port "$MC_PORT" --cluster-port "$(free_port 6)"
         --cluster-client-port "$(free_port 3)" --cluster-lease-ms "$LEASE_MS" --cluster-forward-timeout 60000 --cluster-hold-ms 60000)
     "$CORRAL_BIN/corral" "${UP_WORDS[@]}" >"$BATS_TEST_TMPDIR/out" 2>&1 3>&- &
     UP=$!
@@ -56,6 +57,15 @@ END" eval "MC_PORT=$((MC_PORT + 2)) memcache 'get greeting$i'"
     eventually gone "$UP"
     not wait "$UP"
     grep "^127.0.0.1:$((PORT + 2)) was ended by signal 9" "$BATS_TEST_TMPDIR/out"
+}
+
+@test "corral up leaves no kept keys behind in its temporary directory" {
+    mkdir "$BATS_TEST_TMPDIR/temporary"
+    TMPDIR=$BATS_TEST_TMPDIR/temporary start_up --keep 'session:*'
+    is OK cli SET session:1 secret
+    kill -TERM "$UP"
+    wait "$UP"
+    is "" ls -A "$BATS_TEST_TMPDIR/temporary"
 }
 
 @test "a memcached client reads a value that redis-cli has stored" {
