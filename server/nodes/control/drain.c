@@ -120,10 +120,12 @@ void drain_begin(struct control *c)
     cluster_drain(c->cluster);
 }
 
-/* This node may never run again, so it repeats its failed deletes first (remote/ask/hints.h). */
+/* This node may never run again, so it repeats its failed deletes first (remote/ask/hints.h). But the
+ * last seconds of the drain are for the keys at the joint node, which would be lost. */
 static bool can_deliver_hints(struct control *c)
 {
-    return c->server->hints > 0 && c->has_quorum && control_sees_others(c, 1);
+    return c->server->hints > 0 && c->has_quorum && control_sees_others(c, 1) &&
+           c->drain_until_ms - clock_ticks_ms() > JOINED_MS;
 }
 
 /* Call it when nothing else keeps the node. Returns false while it still has keys of others as the joint
