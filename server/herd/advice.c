@@ -82,6 +82,7 @@ void advice_note(struct advice *a, struct slice key, struct advice_cause cause)
         write_rule(row->rule, rule);
     row->cause = cause;
     row->values++;
+    row->is_key = kind_length(key) == 0;
     row->last_event = ++a->events;
 }
 

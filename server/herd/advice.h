@@ -39,6 +39,7 @@ struct advice {
         char rule[ADVICE_GLOB_MAX]; /* the pattern of their rule */
         struct advice_cause cause;
         uint64_t values; /* or herds or readers, depending on the reason */
+        bool is_key;     /* the name has no prefix, so `glob` shows the name of a single key */
         uint64_t last_event;
         bool has_rule; /* when these events happened */
         bool logged;

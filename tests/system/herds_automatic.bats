@@ -72,6 +72,7 @@ scene()
     is 2 grep -c '^! some keys need a rule' "$BATS_TEST_TMPDIR/pages"
     grep -x 'corral_errors_total{code="other"} 1' "$BATS_TEST_TMPDIR/pages"
     grep -x 'corral_errors_total{code="ERR"} 1' "$BATS_TEST_TMPDIR/pages"
+    not grep secretname <(cli NODES)
     cli NODES | grep -F 'values of profile:secret@example.* '
 }
 

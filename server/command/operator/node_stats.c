@@ -229,7 +229,7 @@ static void say_advice(struct exec *x, const struct cluster_voters *voters, stru
         if (about_copies[0] != '\0')
             say(text, "\n! %s", about_copies);
     for (unsigned i = 0; advice_get(x->server, i, &kind); i++)
-        if (kind.values > 0)
+        if (kind.values > 0 && !kind.is_key) /* a node of 0.4.0 would show its name without a login */
             say(text, "\n%s%s", kind.cause.reason == ADVICE_TIMEOUTS ? "! " : ADVICE_NAMES_KEYS,
                 advice_text(&kind, about_herds));
 }
