@@ -400,7 +400,7 @@ promises()
         at 0 $request | grep '^CLUSTERDOWN too few voters answer'
     done
     says_hints() { corral status | grep -x "hints     failed deletes: $1, 0 dropped"; }
-    eventually says_hints '0 repeated, 1 waiting'
+    eventually says_hints '0 repeated, 2 waiting' # for k and l, because a failed write outdates the old value, too
     run corral ring k
     [ "$status" = 1 ]
     [[ $output == "k is in slot 7629, which no node has at the moment"*"1 of 3 voters answers"* ]]
@@ -408,7 +408,7 @@ promises()
     start_member 1 --cluster-lease-ms $((500 * SLOW))
     eventually together 2 0 1
     use 0
-    eventually says_hints '1 repeated, 0 waiting'
+    eventually says_hints '2 repeated, 0 waiting'
 }
 
 @test "if a node does not hear a voter that runs, the advice names the possible reasons" {

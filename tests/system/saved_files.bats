@@ -327,7 +327,8 @@ check_config() # [options]
 }
 
 # bats test_tags=extended
-@test "neither a rewritten journal nor a save file has bytes that were removed or overwritten" {
+@test "no rewritten journal, save file or aside file has bytes that were removed or overwritten" {
     python3 "$BATS_TEST_DIRNAME/journal/removed_bytes.py" journal
     python3 "$BATS_TEST_DIRNAME/journal/removed_bytes.py" save-file
+    python3 "$BATS_TEST_DIRNAME/journal/removed_bytes.py" aside
 }

@@ -2,7 +2,7 @@
 """removed_bytes.py - removes and overwrites marked bytes in every type and size, and searches for them in all files that
 a node writes afterwards, and in DUMP. Each byte that is going to be removed is a tilde.
 
-    removed_bytes.py backup|journal|save-file"""
+    removed_bytes.py backup|journal|save-file|aside"""
 import random
 import shutil
 import subprocess
@@ -12,7 +12,7 @@ from pathlib import Path
 
 sys.path.insert(1, str(Path(__file__).resolve().parents[2]))
 from lib.client import Client  # noqa: E402
-from lib.servers import BIN, Corral  # noqa: E402
+from lib.servers import BIN, Cluster, Corral  # noqa: E402
 from lib.waiting import until  # noqa: E402
 
 # The number of members, and their greatest length: small collections, those near 2 KB, large ones, and those over 1 MB.
@@ -232,4 +232,19 @@ def main(file):
         assert contents(Client(node.port)) == before
 
 
-main(sys.argv[1])
+def check_aside_files():
+    """Without a save-file, the nodes set all kept keys aside when they stop together."""
+    with Cluster(2, "--keep", "*", "--maxmemory", "256mb", "--cluster-drain-timeout", 0) as cluster:
+        ask = Client(cluster.port)
+        fill(ask)
+        let_fields_expire(ask)
+        assert [node.stop() for node in cluster.nodes] == [0, 0]
+        files = [path for node in cluster.nodes for path in node.directory.glob("state.aside/*.corral")]
+        assert len(files) == 2, files
+        search("an aside file", b"".join(map(plain_bytes, files)))
+
+
+if sys.argv[1] == "aside":
+    check_aside_files()
+else:
+    main(sys.argv[1])
