@@ -167,8 +167,8 @@ static enum verdict check_user(struct passage *p)
 static void hint_refused(struct exec *x, const struct entry *e)
 {
     if ((x->session->modes & SESSION_MULTI) && e->command->asks != ASK_BY_QUEUE)
-        (void)hints_note(x, command_find(slice_of("exec")), &e->request);
-    (void)hints_note(x, e->command, &e->request);
+        hints_note_busy(x, command_find(slice_of("exec")), &e->request);
+    hints_note_busy(x, e->command, &e->request);
 }
 
 /* Refuses requests while a script runs for too long, because they could see its unfinished changes. The

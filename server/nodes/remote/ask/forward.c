@@ -467,14 +467,23 @@ static bool send_or_pause(struct exec *x, struct forward *f, const struct entry 
     return true;
 }
 
+static void hint_if_failed_there(struct exec *x, const struct forward *f, const struct entry *e)
+{
+    if (f->nth != 0 || !ask_has_failed_there(f->ask))
+        return;
+    if (slice_begins_with(f->ask->reply, slice_of("-CLUSTERDOWN")))
+        (void)hints_note(x, e->command, &e->request);
+    else
+        hints_note_busy(x, e->command, &e->request);
+}
+
 static enum forward_verdict give_reply(struct exec *x, struct entry *e)
 {
     if (is_transaction(e) && split_has_rest(x, queue_first(x->session)->ask->reply)) {
         queue_pop(x->session);
         return FORWARD_HERE;
     }
-    if (queue_first(x->session)->nth == 0 && ask_has_failed_there(queue_first(x->session)->ask))
-        (void)hints_note(x, e->command, &e->request);
+    hint_if_failed_there(x, queue_first(x->session), e);
     if (!queue_give(x))
         return fail(x, e);
     if (is_transaction(e)) {

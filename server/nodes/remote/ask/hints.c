@@ -628,7 +628,7 @@ static bool is_planned_stop(const struct exec *x)
     return server_stops(x->server) || ask_all_nodes_stop(x);
 }
 
-bool hints_note_in(struct exec *x, int db, const struct command *c, const struct request *rq)
+static bool note_deletes(struct exec *x, int db, const struct command *c, const struct request *rq)
 {
     struct failed_delete d = {.x = x, .db = db, .invalidates = c->handler == cmd_invalidate};
 
@@ -642,11 +642,19 @@ bool hints_note_in(struct exec *x, int db, const struct command *c, const struct
     } else if (drops_groups(x, c, rq) && hints_cover(x->server, server_db(x->server, db), slice_of(""))) {
         group_hints_note(x->worker->links->hints->groups, db, rq, guard_for_failure(x));
         return true;
-    } else if (!is_planned_stop(x) && (d.write = failed_write_of(c, rq)).effect != WRITE_OUTDATES_NOTHING) {
-        keys_each(x, c, rq, note_key, &d);
-        return false;
     }
     return d.is_noted;
+}
+
+bool hints_note_in(struct exec *x, int db, const struct command *c, const struct request *rq)
+{
+    struct failed_delete d = {.x = x, .db = db, .write = failed_write_of(c, rq)};
+
+    if (d.write.effect == WRITE_OUTDATES_NOTHING)
+        return note_deletes(x, db, c, rq);
+    if (keeps_hints(x) && !is_planned_stop(x))
+        keys_each(x, c, rq, note_key, &d);
+    return false;
 }
 
 static bool note_unconfirmed(struct exec *x, int db, const struct command *c, const struct request *rq)
@@ -680,6 +688,11 @@ static bool visit_deletes(struct exec *x, const struct command *c, const struct 
 bool hints_note(struct exec *x, const struct command *c, const struct request *rq)
 {
     return visit_deletes(x, c, rq, hints_note_in);
+}
+
+void hints_note_busy(struct exec *x, const struct command *c, const struct request *rq)
+{
+    (void)visit_deletes(x, c, rq, x->session->dialect == DIALECT_RESP ? note_deletes : hints_note_in);
 }
 
 void hints_await_standby(struct exec *x, const struct command *c, const struct request *rq)

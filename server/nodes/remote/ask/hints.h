@@ -45,6 +45,9 @@ bool hints_cover(const struct server *server, uint8_t db, struct slice name);
 bool hints_note(struct exec *x, const struct command *command, const struct request *rq);
 /* The same for a request that belongs to this database, as clients number it. */
 bool hints_note_in(struct exec *x, int db, const struct command *command, const struct request *rq);
+/* Like hints_note(), for a request that is refused because of a long script. Redis does that, too, and leaves
+ * the old value of a write. memcached would have stored the new one. */
+void hints_note_busy(struct exec *x, const struct command *command, const struct request *rq);
 /* Call it before a node with a standby executes a request or a whole transaction; see rule 6. */
 void hints_await_standby(struct exec *x, const struct command *command, const struct request *rq);
 /* The same for a command of a running script. */
