@@ -113,14 +113,14 @@ static bool has_joint_keys(const struct server *server, const struct routes *r, 
 }
 
 /* This node is about to serve slots of which it had some keys as the joint node. Their home may have given
- * them up, so they are deleted like old items. */
+ * them up, so they are deleted like old items. If it resumes with its own items, such keys are only away. */
 static void mark_guests(struct server *server, const struct routes *before, const struct routes *next)
 {
     struct handover *h = server->handover;
 
     for (unsigned g = 0; g < next->view->rules.granules; g++) {
         if (next->holders[g] != ROUTE_HERE || (before != NULL && before->holders[g] == ROUTE_HERE) ||
-            !has_joint_keys(server, next, g))
+            (h->items_id[g] != 0 && h->items_id[g] == next->items_id[g]) || !has_joint_keys(server, next, g))
             continue;
         h->leftovers_len += !h->leftovers[g];
         h->leftovers[g] = true;

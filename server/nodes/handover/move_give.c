@@ -232,13 +232,26 @@ static bool has_ended(void *arg, const struct node_process *recipient)
     return !view_lives(view, member) || routes_boots(&view->members[member]) != recipient->boots;
 }
 
+bool move_partner_is_absent(const struct worker *w, const struct node_id *partner)
+{
+    const struct routes *r = w->routes.routes;
+
+    return w->server->notes == NULL && r->unserved_since.ms != 0 &&
+           !view_lives(r->view, view_find(r->view, partner));
+}
+
+static bool has_gone(void *arg, const struct node_process *recipient)
+{
+    return has_ended(arg, recipient) && !move_partner_is_absent(arg, &recipient->id);
+}
+
 void move_give_tick(struct worker *w)
 {
     struct reply_cache *reply_cache = moves_of(w->server)->reply_cache;
 
     routes_enter(w->server, &w->routes);
     note_undelivered(w->server, reply_cache_write_off_ended(reply_cache, has_ended, w));
-    reply_cache_hold(reply_cache, has_ended, w, w->steady);
+    reply_cache_hold(reply_cache, has_gone, w, w->steady);
     routes_leave(&w->routes);
     note_undelivered(w->server, reply_cache_expire(reply_cache, w->steady));
 }

@@ -43,6 +43,9 @@ static inline struct moves *moves_of(const struct server *server)
     return server->handover->moves;
 }
 
+/* Returns true if this node counts as dead, but may return before any node has taken over from it. Only
+ * without standbys, because retained items have to be asked from the next node. */
+bool move_partner_is_absent(const struct worker *w, const struct node_id *partner);
 /* Writes off the answers that no recipient will confirm any more. One worker calls it regularly. */
 void move_give_tick(struct worker *w);
 /* Returns true if the body of a TAKE, JOIN or BACK names one of these keys. */

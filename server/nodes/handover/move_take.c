@@ -635,11 +635,17 @@ static bool has_lost_its_host(const struct move *m)
     return host != 0 && host != joint_keys_host(m->worker->server->joint_keys, host_granule(host)).own;
 }
 
+/* The pull of a granule has its own rules for a donor that counts as dead. */
+static bool awaits_donor(const struct move *m)
+{
+    return m->is_lasting && m->options.kind != PEER_TAKE && move_partner_is_absent(m->worker, &m->donor->id);
+}
+
 /* Returns true if the donor may still have an answer for this move. */
 static bool is_worth_repeating(const struct move *m)
 {
     return m->in_doubt && !m->is_stored && m->worker->links != NULL && !has_lost_its_host(m) &&
-           member_of(m->worker, m->donor) != NOBODY;
+           (member_of(m->worker, m->donor) != NOBODY || awaits_donor(m));
 }
 
 static void on_answer(void *arg, struct call *call, const struct call_answer *answer)
@@ -714,7 +720,8 @@ static void repeat(struct move *m)
     }
     member = member_of(w, m->donor);
     if (m->is_lasting || is_before(w->steady, m->until)) {
-        ask(m, member);
+        if (member != NOBODY)
+            ask(m, member);
         leave(w);
         return;
     }

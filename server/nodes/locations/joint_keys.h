@@ -187,7 +187,7 @@ bool joint_keys_awaits(struct joint_keys *joint_keys, uint8_t db, struct slice n
  * same node has answered, so the key is a miss as soon as the grant is over. */
 void joint_keys_on_not_back(struct joint_keys *joint_keys, uint8_t db, struct slice name, bool gone,
                             instant now);
-/* This node has no room for the item, so the joint node goes on serving the key. */
+/* This node serves the slot, but has no room for the item. So the joint node goes on serving the key. */
 void joint_keys_stays_away(struct joint_keys *joint_keys, uint8_t db, struct slice name, uint64_t number);
 /* Visits the keys that were given up since the last call, and returns their number. No lock is held during
  * the visits. */
@@ -198,17 +198,31 @@ void joint_keys_on_stuck(struct joint_keys *joint_keys, instant until);
 bool joint_keys_are_stuck(const struct joint_keys *joint_keys, instant now);
 /* The joint node has answered a question for keys. */
 void joint_keys_on_heard(struct joint_keys *joint_keys, const struct node_id *recipient, instant now);
-/* Gives up all keys that are at nodes that have gone, if their grants are over. Also those at a node that has
- * not answered for the time `silence` although keys should come back, unless this would lose one that
- * `is_spared` selects. That may be NULL. Returns their number. Call it regularly. */
+enum presence {
+    NODE_IS_PRESENT,
+    NODE_IS_ABSENT, /* it counts as dead, but may return before any node takes over from it */
+    NODE_HAS_GONE
+};
+/* Gives up all keys that are at nodes that have gone, if their grants are over. Also those at a node that is
+ * absent, or has not answered for the time `silence` although keys should come back, unless this would lose
+ * one that `is_spared` selects. That may be NULL. Returns their number. Call it regularly. */
 size_t joint_keys_give_up(struct joint_keys *joint_keys,
-                          bool (*has_gone)(void *arg, const struct node_id *recipient),
+                          enum presence (*presence_of)(void *arg, const struct node_id *recipient),
                           bool (*is_spared)(void *arg, uint8_t db, struct slice name), void *arg, instant now,
                           span silence);
-/* This node has lost some slots. If `lost` returns true for a key that is away, this node could not take it
- * back, and another node may have served it. Then all keys are given up when their grants are over. */
-void joint_keys_lose_all(struct joint_keys *joint_keys, bool (*lost)(void *arg, struct slice name),
-                         void *arg);
+enum slot_change {
+    SLOT_IS_AS_BEFORE,
+    SLOT_LAPSES,      /* this node has ceased to serve it, but may serve the same items again */
+    SLOT_LAPSE_FAILS, /* no node served it, and now this node's items of it are invalid */
+    SLOT_IS_LOST
+};
+/* This node has new routes. If it has lost the slot of a key that is away, another node may have served that
+ * key. Then all keys are given up when their grants are over. A lapse has the same effect, unless this would
+ * lose a key that `is_spared` selects. The keys of the lapsed slots are then asked back, and their joint node
+ * gets no grant until they are home. */
+void joint_keys_follow_slots(struct joint_keys *joint_keys,
+                             enum slot_change (*change_of)(void *arg, struct slice name),
+                             bool (*is_spared)(void *arg, uint8_t db, struct slice name), void *arg);
 /* This node begins to drop the old items of some slots. An item that returned later would outlive them, and
  * hide a newer value. So the keys of these slots are not awaited any more, unless they are noted. */
 void joint_keys_outdate(struct joint_keys *joint_keys,

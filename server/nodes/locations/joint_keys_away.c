@@ -19,8 +19,16 @@ static struct away *find_away(const struct joint_keys *j, uint8_t db, struct sli
     return a;
 }
 
+static void set_lapsed(struct away *a, bool is_lapsed)
+{
+    CHECK(a->recipient->lapsed >= a->is_lapsed);
+    a->recipient->lapsed = a->recipient->lapsed - a->is_lapsed + is_lapsed;
+    a->is_lapsed = is_lapsed;
+}
+
 static void take_out(struct joint_keys *j, struct away *a)
 {
+    set_lapsed(a, false);
     CHECK(a->comes_back || !a->asked);
     CHECK(a->recipient->keys > 0 && a->recipient->wanted >= a->comes_back);
     if (a->comes_back && !a->asked)
@@ -78,6 +86,7 @@ static void want_back(struct joint_keys *j, struct away *a)
 
 static void leave_without_recipient(struct joint_keys *j, struct away *a)
 {
+    set_lapsed(a, false);
     want_back(j, a);
     a->recipient->keys--;
     a->recipient->wanted--;
@@ -133,6 +142,7 @@ bool joint_keys_give_grant(struct joint_keys *j, const struct node_id *recipient
         give_up(j, r);
         r->process = process;
     }
+    may = may && r->lapsed == 0;
     if (may && is_before(r->until, until))
         r->until = until;
     if (may)
@@ -383,6 +393,7 @@ void joint_keys_stays_away(struct joint_keys *j, uint8_t db, struct slice name, 
 
     if (a == NULL || !a->asked || a->number != number)
         return;
+    set_lapsed(a, false);
     a->asked = a->comes_back = false;
     a->recipient->wanted--;
     if (a->recipient == &j->no_recipient) /* no node serves it */
@@ -399,17 +410,20 @@ void joint_keys_on_heard(struct joint_keys *j, const struct node_id *recipient, 
     }
 }
 
+/* `r` is NULL for all recipients. */
 static bool would_lose(const struct joint_keys *j, const struct recipient *r,
                        bool (*is_spared)(void *arg, uint8_t db, struct slice name), void *arg)
 {
     for (const struct away *a = j->away; is_spared != NULL && a != NULL; a = a->hh.next) {
-        if (a->recipient == r && a->host == 0 && is_spared(arg, a->id[0], joint_keys_name_in(a->id, a->len)))
+        if ((r == NULL || a->recipient == r) && a->host == 0 &&
+            is_spared(arg, a->id[0], joint_keys_name_in(a->id, a->len)))
             return true;
     }
     return false;
 }
 
-size_t joint_keys_give_up(struct joint_keys *j, bool (*has_gone)(void *arg, const struct node_id *recipient),
+size_t joint_keys_give_up(struct joint_keys *j,
+                          enum presence (*presence_of)(void *arg, const struct node_id *recipient),
                           bool (*is_spared)(void *arg, uint8_t db, struct slice name), void *arg, instant now,
                           span silence)
 {
@@ -418,25 +432,44 @@ size_t joint_keys_give_up(struct joint_keys *j, bool (*has_gone)(void *arg, cons
 
     for (struct recipient *r = j->recipients; r < j->recipients + RECIPIENTS_MAX; r++) {
         bool silent = r->wanted > 0 && !is_before(now, after(r->heard, silence));
+        enum presence presence;
 
         if (r->wanted == 0)
             r->heard = now;
-        if (r->keys > 0 && !is_before(now, r->until) &&
-            (r->lost || has_gone(arg, &r->id) || (silent && !would_lose(j, r, is_spared, arg))))
+        if (r->keys == 0 || is_before(now, r->until))
+            continue;
+        presence = r->lost ? NODE_HAS_GONE : presence_of(arg, &r->id);
+        if (presence == NODE_HAS_GONE ||
+            ((silent || presence == NODE_IS_ABSENT) && !would_lose(j, r, is_spared, arg)))
             n += give_up(j, r);
     }
     return n;
 }
 
-void joint_keys_lose_all(struct joint_keys *j, bool (*lost)(void *arg, struct slice name), void *arg)
+void joint_keys_follow_slots(struct joint_keys *j,
+                             enum slot_change (*change_of)(void *arg, struct slice name),
+                             bool (*is_spared)(void *arg, uint8_t db, struct slice name), void *arg)
 {
+    bool lapses = false, loses = false;
     LOCKED(&j->lock);
-    const struct away *a = j->away;
 
-    while (a != NULL && !lost(arg, joint_keys_name_in(a->id, a->len)))
-        a = a->hh.next;
-    for (struct recipient *r = j->recipients; a != NULL && r < j->recipients + RECIPIENTS_MAX; r++)
-        r->lost |= r->keys > 0;
+    for (struct away *a = j->away; a != NULL && !loses; a = a->hh.next) {
+        enum slot_change change = change_of(arg, joint_keys_name_in(a->id, a->len));
+
+        loses = change == SLOT_IS_LOST || (change == SLOT_LAPSE_FAILS && a->is_lapsed);
+        lapses |= change == SLOT_LAPSES;
+    }
+    if (loses || (lapses && !would_lose(j, NULL, is_spared, arg))) {
+        for (struct recipient *r = j->recipients; r < j->recipients + RECIPIENTS_MAX; r++)
+            r->lost |= r->keys > 0;
+        return;
+    }
+    for (struct away *a = j->away; lapses && a != NULL; a = a->hh.next) {
+        if (change_of(arg, joint_keys_name_in(a->id, a->len)) == SLOT_LAPSES) {
+            set_lapsed(a, true);
+            want_back(j, a);
+        }
+    }
 }
 
 void joint_keys_outdate(struct joint_keys *j, bool (*is_swept)(void *arg, uint8_t db, struct slice name),

@@ -24,6 +24,7 @@ struct recipient {
     instant until;       /* end of its grant */
     instant heard;       /* when it last answered, or when no key had to come back */
     size_t keys, wanted; /* `wanted`: the keys that should come back */
+    size_t lapsed;       /* the keys with is_lapsed */
     bool lost;           /* its keys are given up when the grant is over */
 };
 
@@ -32,6 +33,7 @@ struct away {
     struct recipient *recipient;
     uint64_t number, host;        /* host 0: the key is not noted */
     bool comes_back, asked;       /* the joint node was asked to send it back, and has not answered yet */
+    bool is_lapsed;               /* see joint_keys_follow_slots() */
     bool is_outdated;             /* see joint_keys_outdate() */
     bool is_in_doubt;             /* see joint_keys_on_answer_lost() */
     struct away *next, *prev;     /* in `wanted`, unless it was asked */

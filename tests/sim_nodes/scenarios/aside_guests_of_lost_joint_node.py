@@ -10,5 +10,5 @@ def play(s):
     queues = borrowed_queues.borrow(s, joint % 3 + 1, 40, 10)
     with s.cut([joint]):
         s.until_agreed(*set(s.nodes.places) - {joint})
-        assert s.logged("event=joined_keys_lost")
+        s.until(lambda: s.logged("event=joined_keys_lost"))
     s.until(lambda: s.info(joint, "kept_keys_set_aside") == len(queues), look=0.1)

@@ -89,16 +89,7 @@ static bool takes_notes(const struct server *server)
 /* Any node may be the home, its standby or that of this node. */
 static bool all_know_script_hosts(struct worker *w)
 {
-    const struct routes *r = w->routes.routes;
-
-    for (uint16_t i = 0; i < r->view->member_count; i++) {
-        const struct link *l =
-            i != r->self && r->view->members[i].state != VIEW_FAILED ? links_find(w->links, i) : NULL;
-
-        if (l != NULL && l->met && !link_knows(l, PEER_KNOWS_SCRIPT_HOSTS))
-            return false;
-    }
-    return true;
+    return joint_all_know(w, PEER_KNOWS_SCRIPT_HOSTS);
 }
 
 /* Prefers a granule that is not going to move. Returns 0 if this node serves none. */

@@ -85,6 +85,20 @@ bool joint_node(struct worker *w, uint16_t *node)
     return true;
 }
 
+bool joint_all_know(struct worker *w, uint64_t features)
+{
+    const struct routes *r = w->routes.routes;
+
+    for (uint16_t i = 0; i < r->view->member_count; i++) {
+        const struct link *l =
+            i != r->self && r->view->members[i].state != VIEW_FAILED ? links_to(w->links, i) : NULL;
+
+        if (l != NULL && l->met && !link_knows(l, features))
+            return false;
+    }
+    return true;
+}
+
 /* Returns true if this node has had no contact with the holder for longer than a request waits. This worker
  * may have been frozen, so an attempt to connect must have failed lately. */
 static bool is_out_of_reach(struct worker *w, uint16_t holder)

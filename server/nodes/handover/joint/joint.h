@@ -110,7 +110,7 @@ void joint_tick(struct worker *worker);
  * if none is left in the set. */
 bool joint_lets_go(struct server *server, bool *granules);
 /* This node now has other routes. If it has lost slots although some of their keys are away, these keys are
- * given up. */
+ * given up, unless they may outlast a lapse of its leases. */
 void joint_follow(struct server *server, const struct routes *before, const struct routes *now);
 /* Forgets the guests whose slots this node will serve by the routes `next`. */
 void joint_forget(struct server *server, const struct routes *next);

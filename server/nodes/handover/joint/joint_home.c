@@ -21,6 +21,7 @@
 #include "server/nodes/handover/joint/hosting.h"
 #include "server/base/check.h"
 #include "server/nodes/handover/handover_inside.h"
+#include "server/store/eviction/moved.h"
 
 enum {
     GRANT_PART = 8, /* a grant lasts for this part of cluster-lease-ms */
@@ -151,6 +152,11 @@ static bool is_abandoned(const struct question *q, const struct call_answer *ans
            (answer->end == CALL_LOST && !view_lives(view, view_find(view, &q->to)));
 }
 
+static bool is_lapsed(const struct worker *w, struct slice name)
+{
+    return routes_holder(w->routes.routes, slot_of_key(name)) != ROUTE_HERE;
+}
+
 /* The joint node has answered, or the question has failed. */
 static void take_back(struct worker *w, void *arg, const struct call_answer *answer)
 {
@@ -177,7 +183,7 @@ static void take_back(struct worker *w, void *arg, const struct call_answer *ans
             joint_take_loads(w, q, &key, &wire_item.trip, answer->written);
         if (is_host(process) && (gone || (valid && what <= TAKEN_WIRE_ITEM))) {
             take_noted(q, &key, number, gone, what, &wire_item);
-        } else if (!valid || what == TAKEN_LATER) {
+        } else if (!valid || what == TAKEN_LATER || (what == TAKEN_NO_ROOM && is_lapsed(w, name))) {
             if (is_abandoned(q, answer))
                 joint_keys_on_answer_lost(j, db, name);
             joint_keys_on_not_back(j, db, name, gone, w->steady);
@@ -626,24 +632,38 @@ bool joint_lets_go(struct server *server, bool *granules)
     return some;
 }
 
-struct move {
+struct new_routes {
+    const struct server *server;
     const struct routes *before, *now;
 };
 
-static bool has_moved(void *arg, struct slice name)
+/* With standbys, kept keys have notes, and survive in any case. */
+static enum slot_change change_of(void *arg, struct slice name)
 {
-    const struct move *m = arg;
-    unsigned slot = slot_of_key(name);
+    const struct new_routes *n = arg;
+    unsigned g = routes_granule(n->now, slot_of_key(name));
+    bool has_items = n->now->items_id[g] != 0 && n->now->generation[g] == n->before->generation[g];
 
-    return routes_holder(m->before, slot) == ROUTE_HERE && routes_holder(m->now, slot) != ROUTE_HERE;
+    if (n->before->holders[g] != ROUTE_HERE)
+        return has_items && n->now->holders[g] >= ROUTE_HERE ? SLOT_IS_AS_BEFORE : SLOT_LAPSE_FAILS;
+    if (n->now->holders[g] == ROUTE_HERE)
+        return SLOT_IS_AS_BEFORE;
+    return has_items && n->now->holders[g] == ROUTE_NOBODY && n->server->notes == NULL ? SLOT_LAPSES
+                                                                                       : SLOT_IS_LOST;
+}
+
+static bool is_unevictable(void *arg, uint8_t db, struct slice name)
+{
+    const struct new_routes *n = arg;
+
+    return store_may_be_unevictable(n->server->store, db, name);
 }
 
 void joint_follow(struct server *server, const struct routes *before, const struct routes *now)
 {
-    struct move move = {before, now};
-
     if (joint_keys_sizes(server->joint_keys).away > 0)
-        joint_keys_lose_all(server->joint_keys, has_moved, &move);
+        joint_keys_follow_slots(server->joint_keys, change_of, is_unevictable,
+                                &(struct new_routes){server, before, now});
     /* After a crash, a standby answers for the dead host only for a while, even if the node restarts at once.
      */
     if (server->notes != NULL && now->moved[0] != before->moved[0])

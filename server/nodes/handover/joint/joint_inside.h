@@ -28,6 +28,7 @@ struct joint_state {
         uint64_t version;
         uint64_t tag; /* joint_common_tag() of a script or EXEC */
     } placed;
+    bool has_brief_moves; /* when all slots were last served, some node lacked PEER_KNOWS_LASTING_MOVES */
 };
 
 enum {
@@ -97,6 +98,9 @@ bool joint_is_busy(const struct worker *w);
 void joint_begin_alone(struct worker *w, const struct key *key);
 
 /* ---- joint.c ---- */
+
+/* Returns false if some living node is known to lack these bits of enum peer_knows. */
+bool joint_all_know(struct worker *w, uint64_t features);
 
 /* The keys of a request that are searched, and the questions about those that are not here. */
 struct search {

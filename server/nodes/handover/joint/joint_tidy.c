@@ -37,13 +37,17 @@ enum {
 
 /* ---- in the background ---- */
 
-static bool has_gone(void *arg, const struct node_id *recipient)
+/* A joint node of 0.4.0 drops the items that are on their way when it declares this node dead. */
+static enum presence presence_of(void *arg, const struct node_id *recipient)
 {
     const struct worker *w = arg;
-    const struct view *view = w->routes.routes->view;
-    uint16_t member = view_find(view, recipient);
+    const struct routes *r = w->routes.routes;
 
-    return member == NOBODY || view->members[member].state == VIEW_FAILED;
+    if (view_lives(r->view, view_find(r->view, recipient)))
+        return NODE_IS_PRESENT;
+    return w->server->notes == NULL && r->holders[0] == ROUTE_NOBODY && !w->links->joint->has_brief_moves
+               ? NODE_IS_ABSENT
+               : NODE_HAS_GONE;
 }
 
 /* A node that stops cannot wait for such a key, or it would lose the rest of its granule, too. */
@@ -222,7 +226,9 @@ void joint_tick(struct worker *w)
     gate_enter(w->server->gate, w->index);
     routes_enter(w->server, &w->routes);
     if (w->routes.routes != NULL) {
-        (void)joint_keys_give_up(j, has_gone, is_worth_waiting, w, w->steady,
+        if (sizes.away > 0 && w->routes.routes->unserved_since.ms == 0) /* a dead node has no link */
+            w->links->joint->has_brief_moves = !joint_all_know(w, PEER_KNOWS_LASTING_MOVES);
+        (void)joint_keys_give_up(j, presence_of, is_worth_waiting, w, w->steady,
                                  (span){SILENCES * option_live(w->exec.options, cluster_lease_ms)});
         joint_report_lost(w);
         if (control_drains(w->server->control))

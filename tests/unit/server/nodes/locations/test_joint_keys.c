@@ -164,10 +164,10 @@ static void take_back(struct game *g, const struct message *m)
     g->came_home++;
 }
 
-static bool perhaps(void *arg, const struct node_id *recipient)
+static enum presence perhaps(void *arg, const struct node_id *recipient)
 {
     (void)recipient;
-    return roll(arg, 2) == 0;
+    return roll(arg, 2) == 0 ? NODE_HAS_GONE : NODE_IS_PRESENT;
 }
 
 static void deliver(struct game *g)

@@ -99,11 +99,57 @@ static const char *lost(void)
     return visited;
 }
 
-static bool has_gone(void *arg, const struct node_id *recipient)
+static enum presence has_gone(void *arg, const struct node_id *recipient)
 {
     (void)arg;
     (void)recipient;
-    return true;
+    return NODE_HAS_GONE;
+}
+
+static enum slot_change change_of_a(void *arg, struct slice name)
+{
+    return name.data[0] == 'a' ? *(enum slot_change *)arg : SLOT_IS_AS_BEFORE;
+}
+
+static bool is_b(void *arg, uint8_t db, struct slice name)
+{
+    (void)arg;
+    (void)db;
+    return name.data[0] == 'b';
+}
+
+static void slot_of_a(enum slot_change change)
+{
+    joint_keys_follow_slots(home, change_of_a, is_b, &change);
+}
+
+static bool grants(void)
+{
+    struct joint_keys_grant next;
+
+    return joint_keys_give_grant(home, &joint_id, joint_keys_process(joint), now, GRANT_MS, &next);
+}
+
+static void no_grant_is_given_until_the_keys_of_lapsed_slots_are_home(void **state)
+{
+    (void)state;
+    assert_true(leaves("a", 0) && leaves("b", 0));
+    slot_of_a(SLOT_LAPSES);
+    assert_false(grants());
+    assert_string_equal(asked_back(0), "a");
+    joint_keys_on_back(home, 0, slice_of("a"), grant.number);
+    assert_true(grants());
+    assert_int_equal(place_of("b"), JOINT_KEYS_AWAY);
+}
+
+static void a_lapse_that_fails_loses_all_keys(void **state)
+{
+    (void)state;
+    assert_true(leaves("a", 0) && leaves("b", 0));
+    slot_of_a(SLOT_LAPSES);
+    slot_of_a(SLOT_LAPSE_FAILS);
+    assert_true(joint_keys_give_grant(home, &joint_id, joint_keys_process(joint), later, GRANT_MS, &grant));
+    assert_string_equal(lost(), "ba");
 }
 
 static void a_noted_key_is_asked_back_when_the_joint_node_has_gone(void **state)
@@ -382,6 +428,8 @@ static void kept_keys_without_notes_are_found(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        TEST(no_grant_is_given_until_the_keys_of_lapsed_slots_are_home),
+        TEST(a_lapse_that_fails_loses_all_keys),
         TEST(a_noted_key_is_asked_back_when_the_joint_node_has_gone),
         TEST(only_a_noted_key_is_awaited_after_its_slot_was_swept),
         TEST(a_noted_key_is_lost_only_with_its_host),
