@@ -407,12 +407,26 @@ static void move(struct shard *s, const struct found *f)
     }
 }
 
+/* Each item that moves leaves dead bytes, and these are all over the log. So the move waits for compaction
+ * when the log has grown by a few megabytes. With less leeway, compaction would copy much more. Returns false
+ * if the move may go on. */
+static bool compacts_first(struct shard *s)
+{
+    enum { LEEWAY_BYTES = 4 << 20, LEEWAY_PART = 64, RUN_MAX = 64, COPIED = 64 * 1024 };
+    uint32_t leeway =
+        LEEWAY_BYTES / s->store->shards_len / s->log.segment_bytes + s->log_target / LEEWAY_PART;
+
+    return s->log.in_use > s->log_target + leeway && compact_slice(s, RUN_MAX, COPIED);
+}
+
 bool keep_move_some(struct shard *s, uint32_t items, keep_moved *moved, void *arg)
 {
     const struct keep_mover mover = {moved, arg};
     struct sweep sweep = {.shard = s, .goes = is_misplaced, .drop = move};
     bool goes_on = true;
 
+    if (compacts_first(s))
+        return true;
     s->keep.mover = &mover;
     while (goes_on && sweep.seen < items)
         goes_on = sweep_bucket(&sweep, &s->keep.position) == SWEEP_AT_ONCE || s->keep.position != 0;
