@@ -25,6 +25,11 @@ static size_t size_of_piece(const struct exec *x)
     return x->out->len + x->out->pinned_bytes + PIECE_BYTES;
 }
 
+bool pieces_are_for_link(const struct exec *x)
+{
+    return x->asked != NULL && x->out == &x->worker->out;
+}
+
 struct piece piece_first(const struct exec *x, uint32_t keys)
 {
     enum { FEW = 32 };
@@ -33,6 +38,10 @@ struct piece piece_first(const struct exec *x, uint32_t keys)
                        (modes & (SERVER_CLUSTER | SERVER_ORIGINS)) == 0;
     struct piece piece = {.is_all = !takes_turns, .max_bytes = size_of_piece(x), .until_ns = INT64_MAX};
 
+    if (pieces_are_for_link(x) && x->gathered == NULL) {
+        piece.is_all = false;
+        piece.max_bytes = x->out->len + x->out->pinned_bytes + x->worker->reply_max + 1;
+    }
     if (takes_turns && keys > FEW)
         piece.until_ns = clock_ticks_ns() + PIECE_NS;
     return piece;
@@ -102,9 +111,11 @@ static struct rest *rest_of(const struct request *rq, uint32_t from)
 void pieces_go_on(struct exec *x, const struct request *rq, uint32_t from, uint32_t hits,
                   const struct pieces_kind *kind)
 {
-    struct rest *r = rest_of(rq, from);
+    struct rest *r;
 
-    if (r == NULL) {
+    if (pieces_are_for_link(x))
+        return;
+    if ((r = rest_of(rq, from)) == NULL) {
         x->out->failed = true;
         return;
     }

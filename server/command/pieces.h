@@ -26,6 +26,10 @@ struct pieces_kind {
     void (*end)(struct exec *x, uint32_t keys, uint32_t hits); /* called after the last key; may be NULL */
 };
 
+/* Returns true if the reply goes to another node. The buffer of a link has no limit, because it must not
+ * fail. Instead, a reply that is longer than worker->reply_max is discarded in the end. So its rest is not
+ * written. */
+bool pieces_are_for_link(const struct exec *x);
 /* Returns the first piece of a request with this many keys. If there are only a few keys, the piece ends only
  * because of its size. */
 struct piece piece_first(const struct exec *x, uint32_t keys);

@@ -8,9 +8,11 @@
 #include "server/core/hooks.h"
 #include "server/command/admission/admission.h"
 #include "server/command/handlers.h"
+#include "server/command/pieces.h"
 #include "server/command/run.h"
 #include "server/net/group_io.h"
 #include "server/net/memory.h"
+#include "server/net/overload.h"
 #include "server/store/eviction/own_writes.h"
 
 enum { BRIEF_LEN = 64 }; /* before a transaction with more requests, the replies to other clients are sent */
@@ -84,7 +86,9 @@ void cmd_unwatch(struct exec *x, struct request *rq)
 
 struct progress {
     struct admission admission;
-    bool refused; /* there was no memory for the first write, so the others are refused, too */
+    bool refused;    /* there was no memory for the first write, so the others are refused, too */
+    size_t reply_at; /* the bytes of the output before the reply, with those of blobs */
+    size_t told;     /* see overload_grow() */
 };
 
 static void run_queued(struct exec *x, struct queued *q, struct progress *p)
@@ -113,7 +117,10 @@ static void run_queued(struct exec *x, struct queued *q, struct progress *p)
 static void answer_queued(struct exec *x, struct queued *q, struct progress *p)
 {
     size_t mark = out_mark(x->out), pins = x->out->pins_len;
+    bool is_too_long =
+        pieces_are_for_link(x) && mark + x->out->pinned_bytes > p->reply_at + x->worker->reply_max;
 
+    overload_grow(x->server, &p->told, mark);
     x->db = server_db(x->server, x->session->db);
     if (x->gathered == NULL) {
         run_queued(x, q, p);
@@ -121,14 +128,14 @@ static void answer_queued(struct exec *x, struct queued *q, struct progress *p)
         run_queued(x, q, p);
         hooks.end_queued(x, q->command);
     }
-    if (x->session->replies == REPLY_OFF)
+    if (x->session->replies == REPLY_OFF || is_too_long)
         out_cut(x->out, mark, pins);
 }
 
 /* If the client has turned replies off, it does not get the beginning of the array either. */
 static void run_queue(struct exec *x, struct queued *first, uint32_t len, bool refused)
 {
-    struct progress progress = {.refused = refused};
+    struct progress progress = {.refused = refused, .reply_at = x->out->len + x->out->pinned_bytes};
     struct queued *next;
 
     if (x->session->replies != REPLY_OFF)

@@ -16,6 +16,7 @@
 #include <string.h>
 
 #include "server/base/check.h"
+#include "server/base/process/spent_pages.h"
 
 enum {
     FIRST_CAPACITY = 4096,
@@ -63,6 +64,24 @@ static bool over_limit(struct out *out, size_t more)
     return true;
 }
 
+/* Like realloc(), but a very long reply is not in memory twice. */
+static uint8_t *reallocate(const struct out *out, size_t cap)
+{
+    enum { VERY_LONG = 8 << 20 };
+    struct slice bytes = {out->data, out->cap};
+    struct spent_pages *spent = out->cap >= VERY_LONG ? spent_pages_new(bytes) : NULL;
+    uint8_t *data;
+
+    if (spent == NULL)
+        return realloc(out->data, cap);
+    if ((data = malloc(cap)) != NULL) {
+        spent_pages_copy(spent, data, bytes);
+        free(out->data);
+    }
+    spent_pages_free(&spent);
+    return data;
+}
+
 uint8_t *out_grow(struct out *out, size_t n)
 {
     size_t need, cap;
@@ -86,7 +105,7 @@ uint8_t *out_grow(struct out *out, size_t n)
         cap *= 2;
     if (out->limit != 0 && cap > out->limit)
         cap = need > out->limit ? need : out->limit;
-    if ((data = realloc(out->data, cap)) == NULL) {
+    if ((data = reallocate(out, cap)) == NULL) {
         fail(out);
         return n <= out->cap ? out->data : NULL;
     }
@@ -287,6 +306,18 @@ static void forget_sent(struct out *out)
     out->sent -= through + at;
 }
 
+/* The unused end of a buffer counts as memory, so items would be evicted for it. */
+static void trim(struct out *out)
+{
+    enum { SPARE_MAX = 1 << 20, SPARE = 64 * 1024 };
+    uint8_t *data;
+
+    if (out->cap - out->len > SPARE_MAX && (data = realloc(out->data, out->len + SPARE)) != NULL) {
+        out->data = data;
+        out->cap = out->len + SPARE;
+    }
+}
+
 void out_move(struct out *to, struct out *from)
 {
     if (from->failed) {
@@ -300,6 +331,7 @@ void out_move(struct out *to, struct out *from)
 
         *to = *from; /* the buffer is at least half full, so handing it over is cheaper than copying */
         to->limit = limit;
+        trim(to);
         *from = (struct out){.limit = other};
         return;
     }

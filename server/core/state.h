@@ -78,6 +78,25 @@ struct overload {
     _Atomic int64_t sockets; /* the part of `buffers` that is in the kernel; net/socket_memory.h */
     /* Bytes of values that left the store while a reply still needs them; updated by overload_measure(). */
     _Atomic uint64_t detached;
+    /* For net/flow/backpressure.h: the unread replies of clients; how much they may take before requests
+     * wait; and how much if they are read slowly. A budget of 0 means no limit. */
+    _Atomic uint64_t replies, budget, ceiling;
+};
+
+/* What a worker knows about the unread replies of its clients; net/flow/backpressure.h. */
+struct backpressure {
+    bool is_on;         /* the replies of all clients take so much memory that requests may have to wait */
+    bool is_impatient;  /* clients from the queue are closed unless they read at once */
+    bool has_misjudged; /* a reply was much longer than its guess */
+    struct conn *queue, *holders;      /* the oldest ones are the first */
+    size_t bytes, reserve_bytes;       /* of the holders, and the part of it that is in the reserve */
+    size_t recent_bytes;               /* about the length of the latest long replies */
+    int64_t moved_ms;                  /* when a waiting request or link last got a part of the budget */
+    int64_t waited_ms, link_waited_ms; /* when anything was last found waiting, and when a link was */
+    /* Keys for which other nodes are being asked: now, at most, and the peak since peak_ms. */
+    size_t keys, window, keys_peak;
+    int64_t peak_ms, widened_ms;
+    struct timer timer;
 };
 
 /* How often each kind of error was returned, for INFO errorstats. */
@@ -334,6 +353,7 @@ struct worker {
     bool bcast_lost;
     post_address bcast_writer;
     struct timers timers;
+    struct backpressure backpressure;
     instant now; /* the time at the beginning of this turn */
     /* `now` on the steady clock, which nobody can set; timers and deadlines use it. */
     instant steady;
@@ -350,6 +370,7 @@ struct worker {
     uint64_t unmeasured_bytes; /* bytes received since overload_measure() last ran; see overload.c */
     /* How much the clients' buffers have grown since this was last reported to the store. */
     int64_t untold_bytes;
+    size_t reply_max;         /* while it serves a link: the longest reply; command/pieces.h */
     uint64_t becoming_values; /* this worker's part of server->becoming_values */
     /* The node stops: each client's connection closes with the reply to its next request. */
     bool last_call;

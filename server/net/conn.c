@@ -122,6 +122,7 @@ static void leave_worker(struct conn *c)
     request_ends(w, &c->session, ENDS_CLOSED);
     client_memory_set(&w->memories, &c->client_memory, 0);
     socket_memory_forget(c);
+    backpressure_forget(c);
     if (c->owned > 0)
         overload_add(c, -(int64_t)c->owned, -(int64_t)c->owned_blob);
     overload_exempt(c, 0);
@@ -236,5 +237,5 @@ void conn_wake_later(struct conn *c, enum park_outcome outcome)
 bool conn_may_idle(const struct conn *c)
 {
     return c->session.parked != PARK_NOT || c->inbound != NULL || c->session.awaits_end ||
-           (c->session.modes & (SESSION_SUBSCRIBED | SESSION_MONITOR));
+           c->backpressure.queued_ms != 0 || (c->session.modes & (SESSION_SUBSCRIBED | SESSION_MONITOR));
 }

@@ -16,7 +16,8 @@
 #include "server/core/batch.h"
 #include "server/core/out.h"
 #include "server/core/session.h"
-#include "server/net/backlog.h"
+#include "server/net/flow/backlog.h"
+#include "server/net/flow/backpressure.h"
 #include "server/net/socket_memory.h"
 
 struct worker;
@@ -57,6 +58,7 @@ struct conn {
     struct timer timer; /* for the waiting request, or for the next check while `paused` */
     struct client_memory client_memory;
     struct backlog backlog;
+    struct backpressure_client backpressure;
     struct socket_memory socket;
     size_t owned, owned_blob; /* bytes of buffers at the last conn_account(); the part of them in `big` */
     size_t exempt;            /* its part of overload.exempt */

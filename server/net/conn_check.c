@@ -74,6 +74,8 @@ static void check_socket(const struct conn *c)
     CHECK(!c->lingering || (c->finishing && out_pending(&c->pending) == 0));
     CHECK(!(c->paused && (c->listens_to & LOOP_READ)) || c->lingering || c->asked_all);
     CHECK(c->inbound == NULL || c->peer == NULL);
+    CHECK(c->backpressure.queued_ms == 0 ||
+          (c->paused && c->session.parked == PARK_NOT && c->worker->backpressure.is_on));
     CHECK(c->socket.bytes == 0 || c->socket.check_ms != 0); /* or they would count for ever */
 }
 

@@ -24,8 +24,9 @@ struct conn *conn_of_memory(struct client_memory *client_memory)
 
 /* Estimates how much memory the large values among the replies cost. If the store still contains a value, the
  * reply is not the only one that keeps it in memory, so only a part counts. The estimate uses only a few of
- * the values, because it only serves to find the largest connections. */
-static size_t values_held(const struct out *out)
+ * the values, because it only serves to find the largest connections. `answers` selects the replies of other
+ * nodes instead, which count in full. */
+static size_t values_held(const struct out *out, bool answers)
 {
     size_t seen = 0, held = 0;
 
@@ -38,7 +39,9 @@ static size_t values_held(const struct out *out)
         if (pin->blob == NULL)
             break;
         seen += pin->bytes.len;
-        held += pin->bytes.len / atomic_load_explicit(&pin->blob->pins, memory_order_relaxed);
+        if (pin->blob->is_answer == answers)
+            held +=
+                pin->bytes.len / (answers ? 1 : atomic_load_explicit(&pin->blob->pins, memory_order_relaxed));
     }
     return seen > 0 ? (size_t)((double)out->pinned_bytes * (double)held / (double)seen) : 0;
 }
@@ -48,7 +51,7 @@ static size_t all_values_held(const struct conn *c)
 {
     const struct blob *blob = c->session.producer != NULL ? c->session.producer->blob : NULL;
 
-    return values_held(&c->pending) +
+    return values_held(&c->pending, false) +
            (blob != NULL ? blob->capacity / atomic_load_explicit(&blob->pins, memory_order_relaxed) : 0);
 }
 
@@ -71,6 +74,7 @@ static inline size_t all_held(const struct conn *c, size_t *blobs)
     size_t reply = c->session.producer != NULL ? c->session.producer->held : 0;
 
     *blobs = request + reply;
+    replies += c->pending.pinned_bytes != 0 ? values_held(&c->pending, true) : 0;
     replies += c->withheld != NULL ? withheld_bytes(c) : 0;
     return (c->tls != NULL ? tls_holds(c->tls) : 0) + c->rest_len + request + replies + reply +
            c->socket.bytes + c->session.misses_bytes + c->session.asks_bytes +
@@ -92,13 +96,15 @@ bool conn_is_spared(const struct conn *c)
 
 /* Reports changes of the memory to the store and to overload.h. Many small changes are reported together. If
  * a large blob is freed, the function that frees it reports this. If megabytes of other buffers are freed,
- * the next measurement notices it. */
+ * a new measurement notices it. */
 static void tell_memory(struct worker *w, int64_t more, int64_t more_blobs)
 {
     enum { LARGE_BYTES = 4 << 20 };
 
     if (more > -MEMORY_TELL_BYTES || (more > -LARGE_BYTES && more_blobs > -MEMORY_TELL_BYTES))
         w->untold_bytes += more;
+    else if (more_blobs > -MEMORY_TELL_BYTES)
+        overload_moved(w, (uint64_t)-more);
     if (w->untold_bytes >= MEMORY_TELL_BYTES) {
         memory_take(w->server, (uint64_t)w->untold_bytes);
         overload_moved(w, (uint64_t)w->untold_bytes);
@@ -131,6 +137,16 @@ static size_t exempt_bytes(const struct conn *c, size_t owned)
     return bytes;
 }
 
+/* Returns the part of the connection's memory that becomes free when its client reads. The questions of a
+ * long pipeline to other nodes may look like a short answer. */
+static size_t reply_bytes(const struct conn *c)
+{
+    size_t answers = c->session.asks_bytes >= BACKPRESSURE_SHORT_BYTES ? c->session.asks_bytes : 0;
+
+    return (c->pending.failed ? 0 : c->pending.cap) + values_held(&c->pending, true) + answers +
+           (c->withheld != NULL ? withheld_bytes(c) : 0);
+}
+
 void conn_account(struct conn *c)
 {
     enum { LARGE = 1 << 20 };
@@ -142,8 +158,10 @@ void conn_account(struct conn *c)
             SOCKET_CHECK_BYTES &&
         c->socket.check_ms == 0)
         socket_memory_watch(c);
-    if (owned == 0 && c->client_memory.class == 0 && c->begun_ms == 0)
+    if (owned == 0 && c->client_memory.class == 0 && c->begun_ms == 0 &&
+        (c->backpressure.counted | c->backpressure.keys) == 0)
         return; /* uses no memory, which is the usual case */
+    backpressure_account(c, reply_bytes(c));
     overload_exempt(c, exempt_bytes(c, owned));
     values = all_values_held(c);
     client_memory = conn_is_spared(c) ? owned != 0 : owned + values;
@@ -207,12 +225,38 @@ void socket_memory_watch(struct conn *c)
     DL_APPEND2(c->worker->unchecked, c, socket.prev, socket.next);
 }
 
+/* Rule 4. Returns how many of these bytes count. Sets *has_stalled if the connection has to be closed. */
+static size_t bytes_to_count(struct conn *c, size_t bytes, uint64_t taken, bool *has_stalled)
+{
+    enum { WARNINGS = 2 };
+    const struct worker *w = c->worker;
+    uint64_t all = (uint64_t)atomic_load_explicit(&w->server->overload.sockets, memory_order_relaxed);
+    int64_t active_ms = atomic_load_explicit(&c->session.last_active_ms, memory_order_relaxed);
+
+    if (bytes == 0 || c->socket.bytes > 0 || conn_is_spared(c) || all == 0 ||
+        all + bytes <= backpressure_budget(w->server)) {
+        c->socket.warnings = 0;
+        return bytes;
+    }
+    if (c->socket.warnings++ == 0)
+        c->socket.taken = taken;
+    if (c->socket.warnings <= WARNINGS)
+        return 0;
+    *has_stalled = taken == c->socket.taken && w->ticks_ms - active_ms >= WARNINGS * BEHIND_MS;
+    return bytes;
+}
+
 static void check(struct conn *c)
 {
     size_t replies = queued(c, SIOCOUTQ);
-    bool is_behind = replies > bytes_out(c) - c->socket.sent;
+    bool is_behind = replies > bytes_out(c) - c->socket.sent, has_stalled = false;
+    size_t bytes = is_behind ? replies + queued(c, SIOCINQ) : 0;
 
-    set_bytes(c, is_behind ? replies + queued(c, SIOCINQ) : 0);
+    set_bytes(c, bytes_to_count(c, bytes, bytes_out(c) - replies, &has_stalled));
+    if (has_stalled) {
+        overload_close(c);
+        return;
+    }
     leave_list(c);
     c->socket.sent = bytes_out(c);
     if (is_behind || replies >= SOCKET_CHECK_BYTES)
@@ -226,6 +270,7 @@ void socket_memory_tick(struct worker *w)
         if (w->unchecked == NULL || w->unchecked->socket.check_ms > w->ticks_ms)
             return;
         check(w->unchecked);
+        overload_shed(w); /* before the store gives way to the next ones */
     }
 }
 
@@ -240,6 +285,6 @@ void socket_memory_discard(const struct conn *c)
 {
     static const struct linger at_once = {.l_onoff = 1, .l_linger = 0};
 
-    if (c->socket.bytes > 0)
+    if (c->socket.bytes > 0 || c->socket.warnings > 0 || c->backpressure.bytes > 0)
         setsockopt(c->session.fd, SOL_SOCKET, SO_LINGER, &at_once, sizeof at_once);
 }

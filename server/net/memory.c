@@ -7,6 +7,7 @@
 #include "config.h"
 #include "server/base/pages.h"
 #include "server/base/process/spent_pages.h"
+#include "server/net/flow/backpressure.h"
 #include "server/net/group_io.h"
 #include "server/net/overload.h"
 #include "server/pack/pack_buffer.h"
@@ -159,10 +160,15 @@ static uint64_t minus(uint64_t a, uint64_t b)
     return a > b ? a - b : 0;
 }
 
+static void charge_store(struct server *server, uint64_t other)
+{
+    store_set_other_bytes(server->store, minus(other, backpressure_beside_maxmemory(server)));
+}
+
 static void tell_store(struct server *server, uint64_t other)
 {
     atomic_store_explicit(&server->other_bytes, other, memory_order_relaxed);
-    store_set_other_bytes(server->store, other);
+    charge_store(server, other);
 }
 
 void memory_let_go(struct server *server, uint64_t bytes)
@@ -172,7 +178,7 @@ void memory_let_go(struct server *server, uint64_t bytes)
     while (!atomic_compare_exchange_weak_explicit(&server->other_bytes, &before, minus(before, bytes),
                                                   memory_order_relaxed, memory_order_relaxed))
         ;
-    store_set_other_bytes(server->store, minus(before, bytes));
+    charge_store(server, minus(before, bytes));
 }
 
 void memory_becomes_value(struct worker *w, uint64_t bytes)
@@ -230,8 +236,8 @@ void memory_on_shortage(struct worker *w, uint64_t bytes)
 
 void memory_take(struct server *server, uint64_t bytes)
 {
-    store_set_other_bytes(
-        server->store, atomic_fetch_add_explicit(&server->other_bytes, bytes, memory_order_relaxed) + bytes);
+    charge_store(server,
+                 atomic_fetch_add_explicit(&server->other_bytes, bytes, memory_order_relaxed) + bytes);
     memory_make_way(server, bytes);
 }
 

@@ -104,6 +104,7 @@ void overload_measure(struct server *server, const struct store_stats *stats)
                        received;
 
     atomic_store_explicit(&o->detached, detached > 0 ? (uint64_t)detached : 0, memory_order_relaxed);
+    backpressure_measure(server, stats);
     if (overload_is_on(server))
         tell_the_heaviest(server);
 }
@@ -118,9 +119,16 @@ void overload_moved(struct worker *w, uint64_t bytes)
     w->store_busy = true;
 }
 
-/* Closes the connection that uses most memory. */
-static void let_go(struct worker *w, struct conn *c)
+void overload_grow_more(struct server *server, size_t *told, size_t bytes)
 {
+    memory_take(server, bytes - *told);
+    store_give_way(server->store, bytes - *told);
+    *told = bytes;
+}
+
+void overload_close(struct conn *c)
+{
+    struct worker *w = c->worker;
     struct store_stats stats;
     bool had_values =
         c->pending.pins_len > 0 || (c->session.producer != NULL && c->session.producer->blob != NULL);
@@ -163,6 +171,18 @@ static bool must_shed(struct server *server)
     return max != 0 && counted_bytes(server) > max;
 }
 
+/* The worker with the heaviest connection may have lost its processor. */
+bool overload_is_due_to(const struct conn *c)
+{
+    struct server *server = c->worker->server;
+    struct worker *heaviest;
+
+    if (conn_is_spared(c) || !must_shed(server) || (heaviest = with_the_heaviest(server)) == NULL)
+        return false;
+    return c->client_memory.class >= client_memory_class(&heaviest->memories) ||
+           counted_bytes(server) > server_client_bytes_max(server) / 4 * 5;
+}
+
 void overload_shed(struct worker *w)
 {
     while (must_shed(w->server)) {
@@ -177,7 +197,7 @@ void overload_shed(struct worker *w)
         struct conn *c = conn_of_memory(client_memory_heaviest(&w->memories));
         if (conn_is_spared(c))
             return; /* these count as the lightest, so no other client is left */
-        let_go(w, c);
+        overload_close(c);
     }
 }
 

@@ -2,7 +2,8 @@
  * A limit for each client does not limit a thousand clients. So this module adds up the buffers of all
  * connections of all workers: unfinished requests and pending replies. It also counts large values that are
  * no longer in the store, but are still being sent to a client. Above the limit, the largest connections are
- * closed, whichever worker they belong to. redis 7 does the same. */
+ * closed, whichever worker they belong to. redis 7 does the same. Long before that, requests are slowed down
+ * (backpressure.h). */
 #ifndef CORRAL_OVERLOAD_H
 #define CORRAL_OVERLOAD_H
 
@@ -23,9 +24,24 @@ void overload_measure(struct server *server, const struct store_stats *stats);
  * amount, this function measures at once, because the next tick may come too late. New data may also have
  * evicted values that other clients are still reading. */
 void overload_moved(struct worker *worker, uint64_t bytes);
+/* Call it while a single request takes more and more memory, at a moment when no shard is locked. It has
+ * `bytes` now. Beyond some megabytes, the store makes room for them. *told is 0 at first. */
+void overload_grow_more(struct server *server, size_t *told, size_t bytes);
+static inline void overload_grow(struct server *server, size_t *told, size_t bytes)
+{
+    enum { GROWTH_BYTES = 8 << 20 };
+
+    if (__builtin_expect(bytes >= *told + GROWTH_BYTES, 0))
+        overload_grow_more(server, told, bytes);
+}
 /* Closes the largest connections of this worker while the clients together use too much memory and no other
  * worker has a larger connection. Call it between two turns of the worker. */
 void overload_shed(struct worker *worker);
+/* Call it when a turn has left long replies. Returns true if the connection has to be closed now, because the
+ * next turns would add more before overload_shed() is called. */
+bool overload_is_due_to(const struct conn *conn);
+/* Closes a connection because of its memory, and logs this. */
+void overload_close(struct conn *conn);
 
 /* Returns true if the clients together use more memory than they may. Any thread may call it. */
 bool overload_is_on(struct server *server);

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <linux/sockios.h>
 #include <sys/ioctl.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 
 #include "server/base/log.h"
@@ -121,11 +122,23 @@ bool conn_is_over_limit(struct conn *c, size_t pending)
     return true;
 }
 
+/* Returns how many bytes may be pending while the worker still reads from the connection. Each thread of each
+ * other node has a link, and these are never closed for their memory. */
+static size_t pending_allowed(const struct conn *c)
+{
+    enum { LINK_PART = 16 };
+    size_t allowed = backlog_allowed(&c->backlog, conn_output_limit(c));
+
+    if (conn_is_link(c))
+        return MIN(allowed, MAX(backpressure_budget(c->worker->server) / LINK_PART, TURN_BYTES));
+    return allowed;
+}
+
 bool conn_has_caught_up(const struct conn *c)
 {
-    size_t enough = c->session.producer != NULL ? 0 : backlog_allowed(&c->backlog, conn_output_limit(c)) / 2;
+    size_t enough = c->session.producer != NULL ? 0 : pending_allowed(c) / 2;
 
-    return c->withheld == NULL && out_pending(&c->pending) <= enough;
+    return c->withheld == NULL && c->backpressure.queued_ms == 0 && out_pending(&c->pending) <= enough;
 }
 
 bool conn_is_stuck(struct conn *c)
@@ -175,9 +188,10 @@ static bool leave_pending(struct conn *c)
     atomic_store_explicit(&c->session.output_bytes, pending, memory_order_relaxed);
     if (c->taken_ms == 0 && pending > 0)
         c->taken_ms = c->worker->ticks_ms;
-    c->paused = pending > backlog_allowed(&c->backlog, conn_output_limit(c));
+    c->paused = pending > pending_allowed(c);
     if (c->paused)
         counter_add(c->worker->exec.counters, client_held_back, 1);
+    c->paused |= c->backpressure.queued_ms != 0;
     return !c->pending.failed && !conn_is_over_limit(c, pending);
 }
 

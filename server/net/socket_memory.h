@@ -5,7 +5,10 @@
  *     node. Bytes that are on their way are not limited, so a distant client can still fill its window.
  * (2) If a client is a second behind with its replies, both buffers of its socket count as memory of the
  *     connection: for maxmemory-clients, and for maxmemory. The buffers of other clients empty at once.
- * (3) A socket is checked once a second at most, and only if it has got many replies or still has some. */
+ * (3) A socket is checked once a second at most, and only if it has got many replies or still has some.
+ * (4) No items are evicted for a crowd that does not read. If the sockets exceed the budget for replies
+ *     (flow/backpressure.h), a further one counts only if its client is still reading after two more checks.
+ *     Otherwise it is closed. */
 #ifndef CORRAL_SOCKET_MEMORY_H
 #define CORRAL_SOCKET_MEMORY_H
 
@@ -25,6 +28,8 @@ struct socket_memory {
     int64_t check_ms;         /* when the check is due, in ticks; 0: the connection is not in the list */
     uint64_t sent;            /* session.bytes_out at the last check, or when it was planned */
     size_t bytes;             /* what counts as memory of the connection */
+    uint64_t taken;           /* the bytes that the client had received at the first check of rule 4 */
+    unsigned warnings;        /* how many checks in a row have found it beyond the budget */
 };
 
 /* Plans a check. Call it if none is planned, and the client has got SOCKET_CHECK_BYTES since `sent`. */

@@ -89,7 +89,7 @@ static bool needs_its_client(const struct conn *c)
 
 static unsigned events_needed(const struct conn *c)
 {
-    bool produces = c->session.producer != NULL && c->withheld == NULL;
+    bool produces = c->session.producer != NULL && c->withheld == NULL && c->backpressure.queued_ms == 0;
     unsigned events = out_pending(&c->pending) > 0 || produces ? LOOP_WRITE : 0;
 
     if (c->lingering || may_read(c) || discards_input(c) || (!c->paused && session_yields(&c->session)))
@@ -121,7 +121,8 @@ static void look_later(struct conn *c)
     span wait = {conn_may_leave_more(c) ? 1 : BACKLOG_LOOK_MS};
 
     /* If there is no memory for the timer, the next sweep over all connections checks the client. */
-    if (c->inbound == NULL && c->session.parked == PARK_NOT && c->timer.place == 0)
+    if (c->inbound == NULL && c->session.parked == PARK_NOT && c->timer.place == 0 &&
+        c->backpressure.queued_ms == 0)
         (void)timers_set(&c->worker->timers, &c->timer, after(c->worker->steady, wait));
 }
 
@@ -263,6 +264,7 @@ static bool work(struct conn *c, const struct window *window)
     do {
         status = answer(c, &in);
         used += in.consumed;
+        c->backpressure.has_turn = false;
         if (((status == DISPATCH_MORE && in.len == 0) || status == DISPATCH_PARKED) && group_io_answer(c))
             break;
         if (!conn_send_turn(c)) {
@@ -271,9 +273,12 @@ static bool work(struct conn *c, const struct window *window)
             c->session.parked = PARK_NOT; /* it has not been counted as waiting yet */
             return false;
         }
-    } while (status == DISPATCH_FULL && !c->paused && c->session.producer == NULL && may_go_on(c));
-    if (c->session.producer != NULL)
-        c->paused = true; /* produce the next piece in the next turn, because other clients wait, too */
+    } while (status == DISPATCH_FULL && !c->paused && c->session.producer == NULL &&
+             !c->backpressure.is_stopped && may_go_on(c));
+    /* The next piece of a long reply is produced in the next turn, because other clients wait, too. */
+    if (c->session.producer != NULL || c->backpressure.is_stopped)
+        c->paused = true;
+    c->backpressure.is_stopped = false;
 
     if (status == DISPATCH_PARKED) {
         note_begun(c, false, false); /* the request that waits has arrived completely */
@@ -542,17 +547,28 @@ void turn_go_on(struct conn *c, bool alive)
         conn_close(c);
         return;
     }
+    size_t unread = c->backpressure.bytes;
+
     listen_as_needed(c);
     conn_account(c);
-    if (c->paused)
+    if (__builtin_expect(c->backpressure.bytes > unread, 0) && overload_is_due_to(c)) {
+        report_unanswered(c);
+        overload_close(c);
+    } else if (c->paused) {
         look_later(c);
+    }
+}
+
+void turn_continue(struct conn *c)
+{
+    turn_go_on(c, write_turn(c));
 }
 
 void conn_retry(struct conn *c)
 {
     bool alive = true;
 
-    if (!c->paused || c->draining)
+    if (!c->paused || c->draining || c->backpressure.queued_ms != 0)
         return;
     /* A long reply goes on only when its last piece has been sent, because unread pieces would add up. */
     if (!overload_is_on(c->worker->server) &&

@@ -18,6 +18,8 @@ void turn_timer(struct timer *timer);
 /* The TLS handshake is finished, or the client does not use TLS: reads the first requests. May close the
  * connection. */
 void turn_begin(struct conn *conn);
+/* The connection has left the queue of backpressure.h: executes its requests. May close it. */
+void turn_continue(struct conn *conn);
 /* Ends every kind of event: the connection now waits for the next one. Closes it if `alive` is false,
  * or if the node is stopping and the client's last reply is in the socket. */
 void turn_go_on(struct conn *conn, bool alive);

@@ -26,6 +26,7 @@
 #include "server/command/users/permit.h"
 #include "server/nodes/control/routes.h"
 #include "server/herd/protect.h"
+#include "server/net/conn.h"
 #include "server/net/group_io.h"
 #include "server/net/memory.h"
 #include "server/origin/origins.h"
@@ -38,6 +39,7 @@
 #include "server/request/long_reads.h"
 #include "server/request/memcached.h"
 #include "server/request/parse.h"
+#include "server/request/reply_guess.h"
 #include "server/request/stages.h"
 #include "server/request/unanswered.h"
 #include "server/sentinel/sentinel.h"
@@ -538,6 +540,9 @@ static bool produce(struct worker *w, struct session *s)
     struct exec *x = &w->exec;
     bool more;
 
+    if (w->backpressure.is_on &&
+        !backpressure_admits(conn_of(s), (struct reply_guess){.bytes = EXEC_TURN_BYTES}))
+        return false;
     x->session = s;
     /* Send the replies of other connections first, because the gate may be closed for a long time. */
     group_io_send(w->group_io);
@@ -607,6 +612,11 @@ static bool answered_elsewhere(struct worker *w, struct dispatch_input *in, enum
     return true;
 }
 
+static bool __attribute__((noinline)) is_held_back(struct worker *w, struct session *s)
+{
+    return w->batch->len > 0 && !backpressure_admits(conn_of(s), reply_guess(w, s));
+}
+
 /* Executes the received requests, batch by batch, until one has to wait, the output is full, or no complete
  * request is left. */
 static enum dispatch_status dispatch_requests(struct worker *w, struct dispatch_input *in)
@@ -627,7 +637,8 @@ static enum dispatch_status dispatch_requests(struct worker *w, struct dispatch_
     for (;;) {
         if (!batch_fill(w, in))
             return DISPATCH_CLOSE;
-        if (may_delay && long_reads_delay(w, in)) {
+        if ((__builtin_expect(w->backpressure.is_on, 0) && is_held_back(w, in->session)) ||
+            (may_delay && long_reads_delay(w, in))) {
             leave_parked(in, b, 0);
             return DISPATCH_FULL;
         }
@@ -646,6 +657,9 @@ static enum dispatch_status dispatch_requests(struct worker *w, struct dispatch_
             return DISPATCH_CLOSE;
         }
         if (in->session->parked != PARK_NOT) {
+            if (in->session->queue != NULL || in->session->gather != NULL)
+                backpressure_note_keys(conn_of(in->session),
+                                       reply_guess_keys(in->session, &b->entries[done]));
             leave_parked(in, b, done);
             if (!gives_way(in, b->entries[done].end))
                 return DISPATCH_PARKED;

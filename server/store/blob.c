@@ -155,6 +155,7 @@ struct blob *blob_new(size_t capacity)
     atomic_init(&blob->pins, 1);
     atomic_init(&blob->is_moving, false);
     blob->spent = 0;
+    blob->is_answer = false;
     blob->capacity = capacity;
     account_new(blob);
     return blob;

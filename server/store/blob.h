@@ -15,6 +15,7 @@ struct blob {
     _Atomic uint32_t pins;
     uint16_t spent; /* see blob_note_spent() */
     _Atomic bool is_moving;
+    bool is_answer;  /* it has a reply of another node, so it exists only for a client */
     size_t capacity; /* bytes at data */
     uint8_t data[];
 };

@@ -48,7 +48,7 @@ void inbound_run_bundle(struct worker *w, struct inbound *inbound, unsigned firs
         }
         len = out->len - at - PEER_RESULT_HEAD + out->pinned_bytes - before;
         inbound->round_order.bytes += len;
-        if (len > inbound->reply_max)
+        if (len > w->reply_max)
             *status = PEER_TOO_LONG;
         if (*status != PEER_OK) {
             out_cut(out, at + PEER_RESULT_HEAD, pins);

@@ -19,10 +19,22 @@ static bool is_pipelined(const struct batch *b, const struct asked *asked)
     return follows(asked) || (asked + 1 < b->asked + b->len && follows(asked + 1));
 }
 
-/* Requests that have to wait need the places more. */
+static bool are_few_delayed(const struct worker *w)
+{
+    enum { DELAYED_MAX = 16 };
+    const struct remote_request *remote = w->links->inbound->delayed;
+
+    for (unsigned i = 1; remote != NULL && i < DELAYED_MAX; i++)
+        remote = remote->next_delayed;
+    return remote == NULL;
+}
+
+/* Requests that have to wait need the places more. And delayed reads are answered even if the other node does
+ * not read, so only a few may add to the memory of its link. */
 static bool has_room(const struct worker *w, const struct inbound *inbound)
 {
-    return inbound->waiting_len < (uint32_t)option_live(w->exec.options, cluster_guests_max) / 2;
+    return inbound->waiting_len < (uint32_t)option_live(w->exec.options, cluster_guests_max) / 2 &&
+           are_few_delayed(w);
 }
 
 bool inbound_delay(struct worker *w, struct inbound *inbound, const struct entry *e,

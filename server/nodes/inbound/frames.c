@@ -396,19 +396,19 @@ static uint32_t max_wait_for(const struct worker *w, const struct session *s)
 
 /* Returns true if the reply is longer than any client's buffer may be. It is not sent, and the link
  * continues for the other clients. */
-static bool is_too_long(const struct inbound *inbound, const struct out *out, size_t mark, size_t pinned)
+static bool is_too_long(const struct worker *w, const struct out *out, size_t mark, size_t pinned)
 {
-    return out->len - mark + out->pinned_bytes - pinned > inbound->reply_max;
+    return out->len - mark + out->pinned_bytes - pinned > w->reply_max;
 }
 
 /* Writes the rest of a long reply. If the producer first has to go through all items, for example for KEYS,
  * the request waits after each piece, so that other requests get their turn. The asking node then knows that
  * it has to wait. */
-static void produce(const struct inbound *inbound, struct exec *x, size_t mark, size_t pinned)
+static void produce(struct exec *x, size_t mark, size_t pinned)
 {
     struct session *s = x->session;
 
-    while (s->producer != NULL && !x->out->failed && !is_too_long(inbound, x->out, mark, pinned)) {
+    while (s->producer != NULL && !x->out->failed && !is_too_long(x->worker, x->out, mark, pinned)) {
         if (!command_go_on(x)) {
             session_end_producer(s);
         } else if (x->out->len == mark + INBOUND_ANSWER_HEAD && exec_may_park(x)) {
@@ -468,7 +468,7 @@ static bool answer(struct worker *w, const struct inbound *inbound, struct entry
         inbound_transaction(x, e);
     else if (peer_command_allowed(x, e))
         entry_run(x, e);
-    produce(inbound, x, mark, pinned);
+    produce(x, mark, pinned);
     x->asked = NULL;
     /* sends the invalidations for its changes while this client still counts as their writer */
     if (asked->header.flags & PEER_NOLOOP)
@@ -486,7 +486,7 @@ static bool answer(struct worker *w, const struct inbound *inbound, struct entry
         }
         request_ends(w, s, ENDS_ANSWERED);
     }
-    if (asked->status == PEER_OK && is_too_long(inbound, out, mark, pinned)) {
+    if (asked->status == PEER_OK && is_too_long(w, out, mark, pinned)) {
         counter_add(x->counters, client_output_limit_closed, 1);
         session_end_producer(s);
         asked->status = PEER_TOO_LONG;
@@ -815,7 +815,7 @@ enum dispatch_status inbound_dispatch(struct worker *w, struct dispatch_input *i
     if (w->batch->asked == NULL && (w->batch->asked = malloc(BATCH * sizeof(struct asked))) == NULL)
         return DISPATCH_CLOSE;
     /* The limit for clients applies to each reply, not to the link. */
-    c->inbound->reply_max = limit < REPLY_MAX ? limit : REPLY_MAX;
+    w->reply_max = limit < REPLY_MAX ? limit : REPLY_MAX;
     w->out.limit = 0;
     status = !c->is_request ? serve_link(w, c->inbound, in) : serve_again(w, c, in);
     w->out.limit = limit;

@@ -36,7 +36,6 @@ struct inbound {
     struct remote_request *lines;
     struct pipeline_order pipeline_order;
     struct round_order round_order;
-    size_t reply_max;         /* maximum size of one reply */
     struct user *script_user; /* for frames.c: the user of the last script that has limited rights */
 };
 

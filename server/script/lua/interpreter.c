@@ -16,6 +16,7 @@
 #include "server/core/state.h"
 #include "server/command/run.h"
 #include "server/net/group_io.h"
+#include "server/net/overload.h"
 #include "server/nodes/handover/joint/joint.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/push/monitor.h"
@@ -63,6 +64,8 @@ static void *allocate(void *arg, void *block, size_t before, size_t after)
     /* for a new block, realloc() is much slower than malloc() */
     if ((moved = block != NULL ? realloc(block, after) : malloc(after)) != NULL)
         i->bytes += after - before;
+    if (i->bytes > i->told_bytes && i->run.x != NULL)
+        overload_grow(i->worker->server, &i->run.told_growth, i->bytes - i->told_bytes);
     return moved;
 }
 
@@ -598,15 +601,17 @@ static void reply_end(struct interpreter *i, struct exec *x, int status)
 }
 
 /* If Lua's memory is still half full after a garbage collection, there are too many compiled scripts, or the
- * scripts have stored something else. Then the interpreter is replaced by a new one. */
+ * scripts have stored something else. Then the interpreter is replaced by a new one. If a script has
+ * left megabytes of garbage, it is collected at once, because items would be evicted for it. */
 static void look_at_memory(struct interpreter *i, struct exec *x)
 {
+    enum { GARBAGE_BYTES = 1 << 20 };
     size_t enough = option_live(x->options, lua_memory_limit) / 2;
 
     if (i->refused)
         counter_add(x->counters, scripts_out_of_memory, 1);
     i->refused = false;
-    if (i->bytes > enough) {
+    if (i->bytes > enough || i->bytes > 2 * i->told_bytes + GARBAGE_BYTES) {
         group_io_send(i->worker->group_io);
         sandbox_hide_words(i->lua);
         lua_gc(i->lua, LUA_GCCOLLECT, 0);

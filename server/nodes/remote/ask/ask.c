@@ -70,7 +70,8 @@ static bool keep(struct ask *a, const struct call_answer *answer)
     if (answer->blob == NULL || answer->bytes.len < ASK_LARGE_BYTES)
         return ask_answer(a, answer->bytes);
     blob_pin(a->blob = answer->blob);
-    blob_set_moving(a->blob, false); /* a client has it now */
+    blob_set_moving(a->blob, true); /* it counts for its client, so not as a detached value, too */
+    a->blob->is_answer = true;
     on_answered(a, answer->bytes);
     return true;
 }
@@ -200,6 +201,11 @@ static void on_done(void *arg, struct call *call, const struct call_answer *answ
     if (a->reply.len >= ASK_LARGE_BYTES)
         conn_account(c); /* a client could make this node keep many large replies */
     a->changed(a);
+}
+
+struct session *ask_client_of(const struct call *call)
+{
+    return call != NULL && call->done == on_done ? ((struct ask *)call->arg)->session : NULL;
 }
 
 static void on_told(void *arg, uint32_t ms)

@@ -61,6 +61,8 @@ void ask_release(struct ask *ask);
 /* Returns the options for a call with this question. Call ask_sent() with the call, which may be NULL. */
 struct call_options ask_options(const struct exec *x, struct ask *ask, enum peer_kind kind);
 void ask_sent(const struct exec *x, struct ask *ask, uint16_t node, struct call *call);
+/* Returns the client that waits for this call, or NULL if it is not the call of an ask. */
+struct session *ask_client_of(const struct call *call);
 /* Notes that the question could not be sent, so that the next attempt comes after a pause. */
 void ask_later(struct ask *ask, instant steady);
 /* Returns true if all nodes of the cluster are stopping, so no node will take over the keys of another. */

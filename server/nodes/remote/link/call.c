@@ -90,7 +90,7 @@ static void free_slot(struct links *links, struct call *c)
     links->calls--;
 }
 
-static struct call *find(struct link *l, uint32_t id)
+struct call *calls_find(struct link *l, uint32_t id)
 {
     uint32_t slot = id & (SLOTS_MAX - 1);
     struct call *c;
@@ -175,7 +175,7 @@ enum call_end call_end_of(uint8_t status)
 
 void calls_answered(struct link *l, const struct peer_header *h, struct slice body, struct blob *blob)
 {
-    struct call *c = find(l, h->id);
+    struct call *c = calls_find(l, h->id);
     uint8_t status = body.data[0];
     bool heard = hear_clock(l, h, status == PEER_LATE);
     span waited = {0};
@@ -286,7 +286,7 @@ void calls_withdraw_parked(struct link *l)
 
 bool calls_parked(struct link *l, const struct peer_header *h)
 {
-    struct call *c = find(l, h->id);
+    struct call *c = calls_find(l, h->id);
     const struct worker *w = l->links->worker;
     span grace = {option_live(w->exec.options, cluster_forward_timeout)};
     uint32_t ms = h->time_ms;

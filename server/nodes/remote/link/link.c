@@ -8,8 +8,10 @@
 #include "server/base/check.h"
 #include "server/base/log.h"
 #include "server/core/state.h"
+#include "server/net/conn.h"
 #include "server/net/memory.h"
 #include "server/nodes/control/control.h"
+#include "server/nodes/remote/ask/ask.h"
 #include "server/nodes/remote/ask/tracked.h"
 #include "server/nodes/remote/link/link_inside.h"
 #include "server/nodes/remote/link/link_now.h"
@@ -59,6 +61,8 @@ void link_take_down(struct link *l)
     l->state = LINK_DOWN;
     l->silent_since_ms = 0;
     timers_cancel(&w->timers, &l->timer);
+    timers_cancel(&w->timers, &l->pause_timer);
+    l->paused_ms = 0;
     unlist_dirty(l);
     free(l->kept.data);
     l->kept = (struct link_kept){0};
@@ -144,9 +148,10 @@ static size_t sendable(const struct link *l)
 
 static void listen_as_needed(struct link *l)
 {
-    bool writes = l->out.sent < sendable(l) || link_has_more(l); /* LOOP_WRITE is then reported at once */
+    bool reads = l->paused_ms == 0;
+    bool writes = l->out.sent < sendable(l) || (reads && link_has_more(l)); /* this is reported at once */
 
-    link_listen_to(l, writes ? LOOP_READ | LOOP_WRITE : LOOP_READ);
+    link_listen_to(l, (reads ? LOOP_READ : 0) | (writes ? LOOP_WRITE : 0));
 }
 
 void link_send_frames(struct link *l)
@@ -216,6 +221,7 @@ static bool keep_rest(struct link *l, const uint8_t *data, size_t len, size_t wa
             return false;
         memcpy(l->big->data, data, len);
         l->big_len = len;
+        l->is_admitted = false;
         if (memory_is_much(l->links->worker->server, wanted)) {
             blob_set_moving(l->big, true);
             memory_take(l->links->worker->server, wanted);
@@ -323,6 +329,60 @@ static bool expects_more(const struct link *l, bool got_all_it_asked_for)
     return is_in_frame && l->seal != NULL; /* TLS returns one record at a time */
 }
 
+/* Returns true if the rest of the large frame may be received now. If the link has paused, this may close
+ * clients. */
+static bool may_receive_big(struct link *l)
+{
+    struct peer_header h;
+    struct slice body;
+    struct session *client;
+
+    if (l->big == NULL || l->is_admitted || l->ends || l->gone || !l->links->worker->backpressure.is_on)
+        return true;
+    CHECK(peer_cut(l->big->data, l->big_len, &h, &body) == PEER_MORE);
+    client = h.kind == PEER_ANSWER ? ask_client_of(calls_find(l, h.id)) : NULL;
+    return client == NULL || backpressure_admits_answer(conn_of(client), l->big->capacity, l->paused_ms);
+}
+
+static void end_pause(struct link *l)
+{
+    timers_cancel(&l->links->worker->timers, &l->pause_timer);
+    l->paused_ms = 0;
+    l->is_admitted = true;
+    listen_as_needed(l);
+}
+
+/* Returns false if memory is short. */
+static bool set_pause_timer(struct link *l)
+{
+    struct worker *w = l->links->worker;
+
+    return timers_set(&w->timers, &l->pause_timer, after(w->steady, (span){1}));
+}
+
+static void on_pause_timer(struct timer *timer)
+{
+    struct link *l = (struct link *)((uintptr_t)timer - offsetof(struct link, pause_timer));
+
+    if (may_receive_big(l) || !set_pause_timer(l))
+        end_pause(l);
+}
+
+/* Stops reading while the clients of this node have too many replies to read. TCP then slows the other node
+ * down. Returns false if the link goes on. */
+static bool pauses(struct link *l)
+{
+    if (l->paused_ms != 0)
+        return true;
+    l->pause_timer.fire = on_pause_timer;
+    if (may_receive_big(l) || !set_pause_timer(l)) {
+        l->is_admitted = true;
+        return false;
+    }
+    l->paused_ms = l->links->worker->ticks_ms;
+    return true;
+}
+
 static void read_frames(struct link *l)
 {
     struct worker *w = l->links->worker;
@@ -330,7 +390,7 @@ static void read_frames(struct link *l)
 
     if (l->kept.len > 0 && !link_read_kept(l))
         return;
-    while (turn < TURN_BYTES) {
+    while (turn < TURN_BYTES && (l->big == NULL || !pauses(l))) {
         uint8_t *to = l->big != NULL ? l->big->data + l->big_len : w->input + l->rest_len;
         size_t room = next_read_bytes(l);
         ssize_t n = link_receive(l, to, room);
@@ -376,6 +436,8 @@ void link_on_ready(struct loop_source *source, unsigned events)
     }
     if (l->state == LINK_SEALING && !(link_continue_seal(l) && link_has_more(l)))
         return;
+    if ((events & LOOP_BROKEN) && l->paused_ms != 0)
+        end_pause(l);
     if (events & LOOP_WRITE)
         link_send_frames(l);
     if (l->state != LINK_DOWN && (events & (LOOP_READ | LOOP_BROKEN) || link_has_more(l)))

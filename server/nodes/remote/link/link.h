@@ -124,8 +124,11 @@ struct link {
     bool dirty;           /* has frames to send, and so is in the list links->dirty (by `dirty_next`) */
     uint8_t *rest;        /* an incomplete frame of rest_len bytes, or NULL */
     size_t rest_len;
-    struct blob *big; /* a large incomplete frame; the blob has room for all of it */
-    size_t big_len;   /* stays when that frame is complete, until the next read */
+    struct blob *big;  /* a large incomplete frame; the blob has room for all of it */
+    size_t big_len;    /* stays when that frame is complete, until the next read */
+    bool is_admitted;  /* the rest of that frame may be received; net/flow/backpressure.h */
+    int64_t paused_ms; /* since when it waits for this, in ticks; 0: it does not */
+    struct timer pause_timer;
     struct link_kept kept;
     struct call *calls;      /* the oldest one is the first */
     struct call *connecting; /* see call_connect() */
@@ -310,6 +313,8 @@ static inline bool call_peer_is_suspect(const struct call *call, const struct ca
 {
     return call->busy_until.ms != 0 && answer->end == CALL_LOST;
 }
+/* Returns the call with this id, or NULL. */
+struct call *calls_find(struct link *link, uint32_t id);
 /* Ends the call to which an answer has arrived, and frees its slot. */
 void calls_answered(struct link *link, const struct peer_header *header, struct slice body,
                     struct blob *blob);

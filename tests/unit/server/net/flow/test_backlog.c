@@ -6,7 +6,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "server/net/backlog.h"
+#include "server/net/flow/backlog.h"
 
 #define MIB ((size_t)1 << 20)
 

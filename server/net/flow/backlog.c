@@ -1,4 +1,4 @@
-#include "server/net/backlog.h"
+#include "server/net/flow/backlog.h"
 
 /* Stays below the limit, so that the replies to a few more requests do not exceed it at once. */
 static size_t nearly(size_t limit)

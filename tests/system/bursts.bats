@@ -1,0 +1,36 @@
+#!/usr/bin/env bats
+# maxmemory holds while many clients ask for long replies at once.
+
+setup() { load helper; }
+
+play()
+{
+    needs python3
+    python3 -B "$BATS_TEST_DIRNAME/memory/bursts.py" "$1" "$(sanitized && echo yes || echo no)"
+}
+
+@test "a burst of transactions and scripts stays within maxmemory, and costs neither clients nor items" {
+    play prompt_readers
+}
+
+# bats test_tags=extended
+@test "the same holds if other nodes have the values" {
+    play other_nodes
+}
+
+# bats test_tags=extended
+@test "a node does not write all of a reply that is too long for another node" {
+    play endless_reply
+}
+
+@test "clients that do not read are closed before a full cache is evicted for them" {
+    play full_node
+}
+
+@test "a full node that evicts nothing serves a client that reads only after its whole pipeline" {
+    play writers_first
+}
+
+@test "CONFIG SET keep needs little memory to move the items of a full node" {
+    play keep
+}
