@@ -1,5 +1,6 @@
 """After a partition, a node hears the voters again, but has got no slots yet. Its requests wait while keys have no holder."""
-SETUP = {"nodes": 5, "options": {"cluster-forward-timeout": 5000}, "sizes": {k: {"weight": 0} for k in (1, 2, 3)}}
+# The node gets slots again about 8 s after it has lost them. The timeout must cover this, however early the holder dies.
+SETUP = {"nodes": 5, "options": {"cluster-forward-timeout": 9000}, "sizes": {k: {"weight": 0} for k in (1, 2, 3)}}
 
 
 def play(s):
