@@ -91,6 +91,14 @@ struct cluster_counters {
 #undef X
 };
 
+/* How a node has got a new record of voters. See voters/leases_history.c. */
+enum voters_cause {
+    VOTERS_FOLLOW,           /* in the same cluster */
+    VOTERS_ARE_FOREIGN,      /* another record with the same number has won (voters_replace()) */
+    VOTERS_OF_OTHER_HISTORY, /* this node gives up its own history */
+    VOTERS_OF_TWO_HISTORIES  /* both may have acknowledged writes, so all nodes drop their items */
+};
+
 struct cluster_hooks {
     void *owner;
     /* Publishes a new state. It must return only when the whole node follows the new state. The only
@@ -122,8 +130,10 @@ struct cluster_hooks {
     /* A failed node had items of a granule, and this node gets only those that have a replica. May be NULL.
      */
     void (*failed_over)(void *owner, unsigned granule);
-    /* The voters have changed. `is_foreign`: to those of another cluster (voters_replace()). May be NULL. */
-    void (*voters)(void *owner, const struct voters_record *, bool is_foreign);
+    /* The voters have changed. May be NULL. */
+    void (*voters)(void *owner, const struct voters_record *, enum voters_cause);
+    /* Returns false if no client has tried to change a key since the start. May be NULL. */
+    bool (*has_written)(void *owner);
     /* Writes to the disk what this node must know after a restart as a voter. When it is written, call
      * cluster_remembered() with the same number. NULL: there is no state file. Then this node votes only as
      * long as the voters are those of cluster-seeds. */
@@ -190,10 +200,11 @@ const struct cluster_state *cluster_state(const struct cluster *);
 /* Sets the address of a voter after its name was looked up. At any time, the name must belong to only one
  * node. */
 void cluster_voter_found(struct cluster *, unsigned voter, const struct address *);
-/* Reports that the name of a voter belongs to several nodes. The first voters can then not be told apart, so
- * the cluster serves without leases. Returns false if this does not matter, because there are other voters
- * now. */
-bool cluster_voters_unclear(struct cluster *);
+/* Reports which of these names belong to several nodes now, with one bit for each. */
+void cluster_set_ambiguous_seeds(struct cluster *, uint32_t seeds);
+/* Returns true if this node is a voter, and none of the first seeds lives. Their names should then be looked
+ * up often, because they begin a second cluster if they return without files and no voter finds them. */
+bool cluster_misses_seeds(const struct cluster *);
 
 void cluster_remembered(struct cluster *, uint64_t save);
 /* The result of the last attempt to write the state file. */
@@ -264,9 +275,10 @@ enum cluster_binding {
     CLUSTER_BOUND,   /* yes: it serves only what a majority of the voters allows */
     CLUSTER_ALONE,   /* no, because there has never been another node */
     CLUSTER_MIXED,   /* no, because other nodes serve without leases */
-    CLUSTER_UNCLEAR, /* no, because it is not certain which nodes are the voters */
     CLUSTER_BINDS    /* not yet: all nodes use leases now, but this one still waits for some of its own */
 };
+/* What a node without any state waits for. See voters/leases_bootstrap.c. */
+enum cluster_start { START_IS_DONE, START_AWAITS_SEEDS, START_HAS_UNCLEAR_SEEDS };
 enum voter_status {
     VOTER_STATUS_ANSWERS,
     VOTER_STATUS_SILENT, /* the node of the voter lives, but does not answer; perhaps it was just started */
@@ -283,6 +295,7 @@ struct cluster_voter {
 };
 struct cluster_voters {
     enum cluster_binding binding;
+    enum cluster_start start;
     unsigned without;   /* number of other nodes that serve without leases */
     struct node_id one; /* one of these nodes */
     unsigned voters, answering;

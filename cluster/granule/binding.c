@@ -69,7 +69,7 @@ static bool is_covered(const struct cluster *c)
 }
 
 /* Sets `bound`, which says whether this node needs leases. It needs none while other nodes serve without
- * them, while it has never met another node, or while it is not certain which nodes are the voters. */
+ * them, or while it has never met another node. */
 void leases_bind(struct cluster *c)
 {
     struct leases *l = c->leases;
@@ -81,7 +81,7 @@ void leases_bind(struct cluster *c)
     others = leases_others(c);
     l->has_heard_quorum = l->has_heard_quorum || cluster_hears_voters(c);
     l->alone = l->alone && membership_live(c->members) == 1;
-    without = others.without > 0 || l->unclear || l->alone;
+    without = others.without > 0 || l->alone;
     /* If this node has just started, it may not know the node because of which the others serve without
      * leases. */
     without |= l->bound && others.free && c->counters.leases_begun == 0;
@@ -99,25 +99,21 @@ void leases_bind(struct cluster *c)
 
 uint32_t leases_vitals(const struct cluster *c)
 {
-    if (!leases_are_used(c) || c->leases->unclear)
+    if (!leases_are_used(c))
         return 0;
     return ((uint32_t)c->leases->list & ~(uint32_t)VITALS_BOUND) | 1 |
            (c->leases->bound || c->leases->first ? VITALS_BOUND : 0);
 }
 
-void leases_unclear(struct cluster *c)
+void leases_bind_first(struct cluster *c)
 {
-    c->leases->unclear = true;
-    cluster_tell_vitals(c);
-}
+    struct leases *l = c->leases;
 
-bool cluster_voters_unclear(struct cluster *c)
-{
-    if (!leases_are_used(c) || c->leases->record.number > 0)
-        return false;
-    if (!c->leases->unclear)
-        leases_unclear(c);
-    return true;
+    if (!l->first)
+        return;
+    l->bound = true;
+    l->first = l->alone = false;
+    cluster_changed(c, CLUSTER_MEMBERS, NULL);
 }
 
 bool leases_lost_quorum(const struct cluster *c)

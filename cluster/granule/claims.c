@@ -147,6 +147,8 @@ void claims_told(struct cluster *c, unsigned g, const struct held *was)
         cluster_changed(c, CLUSTER_CLAIMED, &is->source.id);
     } else if (cluster_is_self(c, &was->holder)) {
         c->counters.lost++;
+        if (!cluster_is_bound(c) && lease_runs(&c->granules[g].lease))
+            granule_release(c, g); /* or the new holder would never get a lease from these voters */
         cluster_changed(c, CLUSTER_YIELDED, &is->holder.id);
     } else {
         cluster_changed(c, CLUSTER_TOLD, &is->holder.id);

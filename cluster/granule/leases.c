@@ -494,7 +494,7 @@ static void on_reply(struct cluster *c, const struct message_sender *from, const
         if (!leases_hear(c, leases_voter_of(c, from), m))
             return;
     } else if (shows_unclear_seeds(c, from)) {
-        leases_unclear(c);
+        bootstrap_on_indirect_seed(c);
     }
     leases_look(c);
 }
@@ -542,6 +542,7 @@ void leases_check(const struct cluster *c)
         return;
     if (c->started)
         voter_check(&c->leases->voter);
+    bootstrap_check(c);
     vouches_check(c);
     for (unsigned g = 0; leases_are_used(c) && g < granules_of(c); g++) {
         if (g + 6 < granules_of(c)) /* from the first field of has_work(); if active, with the whole lease */

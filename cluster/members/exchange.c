@@ -410,6 +410,21 @@ static void contact_other_seeds(struct membership *m)
             send_contact(m, &m->seeds[i]);
 }
 
+void membership_contact(struct membership *m, const struct address *to)
+{
+    send_contact(m, to);
+}
+
+bool membership_has_all_seeds(const struct membership *m)
+{
+    bool is_v4 = address_is_v4(&roster_at(m->roster, SELF)->record.address);
+
+    for (size_t i = 0; i < m->likely; i++)
+        if (address_is_v4(&m->seeds[i]) == is_v4 && membership_living_at(m, &m->seeds[i]) == NULL)
+            return false;
+    return m->likely > 0;
+}
+
 static void sessions_decide(struct membership *m, int64_t now)
 {
     if (now < m->session_us)

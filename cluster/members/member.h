@@ -134,6 +134,10 @@ void membership_meet(struct membership *, const struct address *);
 void membership_catch_up(struct membership *, const struct address *);
 /* Returns true if there are seeds other than this node. */
 bool membership_seeks(const struct membership *);
+/* Returns true if a member lives at each likely seed that has the same kind of address as this node. */
+bool membership_has_all_seeds(const struct membership *);
+/* Looks for a node of this cluster at this address now, and not only at the next regular attempt. */
+void membership_contact(struct membership *, const struct address *);
 /* Tells the other nodes that this one leaves. When membership_gone() returns true, the process can end. */
 void membership_leave(struct membership *);
 bool membership_gone(const struct membership *);

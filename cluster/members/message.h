@@ -69,7 +69,8 @@ struct voter_advert {
     uint64_t boots, list;
     int64_t at_us; /* 0: nothing */
     uint8_t flags;
-    uint64_t seeds; /* the hash of its first seeds; 0: its version does not tell */
+    uint64_t seeds;   /* the hash of its first seeds; 0: its version does not tell */
+    uint64_t history; /* see voters/history_id.h */
 };
 enum { VITALS_BOUND = 2 }; /* a bit of `voters`: the node serves only what the voters allow */
 

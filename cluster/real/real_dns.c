@@ -37,6 +37,7 @@ struct real_resolver {
     pthread_cond_t wake;
     unsigned owners;
     bool stop;
+    bool hurries; /* only the transport's thread changes it, with the lock */
     int event_fd, period_ms;
     struct name *names; /* used only by the thread */
     size_t name_count;
@@ -171,7 +172,7 @@ static void *resolve(void *arg)
     struct lead leads[LEADS_MAX] = {0};
     struct timespec until;
     unsigned rounds = 0;
-    bool stop;
+    bool stop, hurries = false;
 
     do {
         size_t count;
@@ -184,7 +185,7 @@ static void *resolve(void *arg)
         count = gather(r, all);
         for (size_t i = 0; i < r->name_count && i < LEADS_MAX; i++)
             leads[i] = lead_of(&r->names[i]);
-        if (wait_ms > SOON_MS && rounds++ < SOON_TIMES && !all_found(r))
+        if (wait_ms > SOON_MS && (hurries || (rounds++ < SOON_TIMES && !all_found(r))))
             wait_ms = SOON_MS;
         clock_gettime(CLOCK_MONOTONIC, &until);
         until.tv_sec += wait_ms / 1000;
@@ -202,9 +203,10 @@ static void *resolve(void *arg)
                 /* Should never happen; if it does, the addresses are reported after the next lookup. */
                 r->found_count = 0;
         }
-        while (!r->stop && pthread_cond_timedwait(&r->wake, &r->lock, &until) == 0)
+        while (!r->stop && r->hurries == hurries && pthread_cond_timedwait(&r->wake, &r->lock, &until) == 0)
             ;
         stop = r->stop;
+        hurries = r->hurries;
         pthread_mutex_unlock(&r->lock);
     } while (!stop);
     leave(r);
@@ -264,6 +266,18 @@ bool real_transport_seeds(struct real_transport *rt, const char *const *names, s
     }
     rt->resolver = r;
     return true;
+}
+
+void real_transport_hurry_seeds(struct real_transport *rt, bool hurries)
+{
+    struct real_resolver *r = rt->resolver;
+
+    if (r == NULL || r->hurries == hurries)
+        return;
+    pthread_mutex_lock(&r->lock);
+    r->hurries = hurries;
+    pthread_cond_signal(&r->wake);
+    pthread_mutex_unlock(&r->lock);
 }
 
 unsigned real_transport_seed(struct real_transport *rt, size_t name, bool v4, struct address *out)

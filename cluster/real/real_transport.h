@@ -73,6 +73,9 @@ const struct real_counters *real_transport_counters(const struct real_transport 
 bool real_transport_seeds(struct real_transport *, const char *const *names, size_t count, int period_ms,
                           void (*found)(void *owner, const struct address *, size_t), void *owner);
 
+/* While this is set, the names are looked up twice a second. */
+void real_transport_hurry_seeds(struct real_transport *, bool hurries);
+
 /* Returns how many addresses of the given kind one of the first names has now, and writes the first address
  * to `out`. */
 unsigned real_transport_seed(struct real_transport *, size_t name, bool v4, struct address *out);

@@ -12,7 +12,7 @@ enum {
 
 static bool forgets(const struct cluster *c)
 {
-    return c->hooks.remember == NULL || c->leases->disk == CLUSTER_DISK_FAILS;
+    return !history_lets_vote_by_id(c) || c->leases->disk == CLUSTER_DISK_FAILS;
 }
 
 bool adverts_self_is_ready(const struct cluster *c)
@@ -55,6 +55,7 @@ static void tell(struct cluster *c, const struct address *to, bool asks)
     struct voter_message m = {.type = VOTER_HERE,
                               .list = c->leases->list,
                               .seeds = c->leases->first_list,
+                              .history = c->leases->memory.history,
                               .record = c->leases->record};
 
     m.flags = (uint8_t)(own_flags(c) | (asks ? NODE_ASKS : 0U) | (moves_keys(c) ? NODE_MOVES : 0U));
@@ -230,13 +231,18 @@ void adverts_hear(struct cluster *c, const struct message_sender *from, const st
 
     if (advert == NULL || r->state > MEMBER_SUSPECT) /* perhaps a node of another cluster */
         return;
+    if (history_is_overruled(c, m)) { /* it must not become a voter before it has seen both histories */
+        tell(c, &from->address, false);
+        return;
+    }
     if ((m->flags & NODE_STOPS) && !(advert->flags & NODE_STOPS))
         c->leases->leading.look_us = cluster_now(c); /* this may be a voter */
     if (c->leases->record.number == 0 && (m->flags & ~advert->flags & NODE_NEEDS_VOTE_FILE))
         c->leases->leading.look_us = cluster_now(c);
-    *advert = (struct voter_advert){r->incarnation >> 16, m->list, cluster_now(c), m->flags, m->seeds};
-    if (m->record.number > 0)
-        leases_adopt(c, &m->record);
+    *advert =
+        (struct voter_advert){r->incarnation >> 16, m->list, cluster_now(c), m->flags, m->seeds, m->history};
+    history_hear(c, m);
+    bootstrap_on_advert(c);
     if ((m->flags & NODE_STOPS) && choose_on_stop(c, &from->id))
         return; /* see adverts_await_voters() */
     if ((m->flags & NODE_ASKS) ||

@@ -29,9 +29,9 @@ static bool has_waited(const struct cluster *c)
     return now >= (l->memory.record.number == 0 ? l->voter.silent_until_us : leases_gone_us(c, l->voted_us));
 }
 
-/* Returns false if there is no answer. A node without a state file takes no part. After a restart, it would
- * know only the voters in cluster-seeds, and could begin another cluster with them. If the promise is still
- * being written to the disk, the leader will ask again. */
+/* Returns false if there is no answer. A node without a state file usually takes no part. After a restart, it
+ * would know only the voters in cluster-seeds, and could begin another cluster with them. If the promise is
+ * still being written to the disk, the leader will ask again. */
 static bool take_part(struct cluster *c, const struct voter_message *m, struct voter_message *reply)
 {
     struct leases *l = c->leases;
@@ -39,7 +39,8 @@ static bool take_part(struct cluster *c, const struct voter_message *m, struct v
     struct ballot promised = choice->promised, accepted = choice->accepted;
     bool accepts = m->type == VOTER_ACCEPT, yes;
 
-    if (c->hooks.remember == NULL || m->list != l->memory.list || !leases_is_voter(c) || !has_waited(c) ||
+    if (!history_lets_vote_by_id(c) || m->list != l->memory.list || !leases_is_voter(c) || !has_waited(c) ||
+        (l->record.number == 0 && !l->is_admitted) ||
         (accepts && !voters_may_follow(&l->memory.record, &m->record)))
         return false;
     yes = accepts ? paxos_accept(choice, &m->ballot, &m->record) : paxos_promise(choice, &m->ballot);
@@ -123,7 +124,7 @@ static void hear_voter(struct cluster *c, unsigned voter, const struct voter_mes
     } else if (m->type == VOTER_ACCEPTED && p->asks && proposal_accepted(p, voter)) {
         struct voters_record next = p->next;
 
-        leases_adopt(c, &next); /* this ends the proposal */
+        leases_adopt(c, &next, c->leases->memory.history, VOTERS_FOLLOW); /* this ends the proposal */
         adverts_tell_all(c);
     }
 }

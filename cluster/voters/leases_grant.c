@@ -43,6 +43,7 @@ bool leases_answer(struct cluster *c, const struct address *from, const struct g
     struct leases *l = c->leases;
     int64_t now = cluster_now(c);
 
+    bootstrap_on_question(c);
     switch (voter_hears(&l->voter, m->list, now)) {
     case VOTER_IS_SILENT: return false;
     case VOTER_KNOWS_OTHERS:
@@ -52,7 +53,7 @@ bool leases_answer(struct cluster *c, const struct address *from, const struct g
         break;
     case VOTER_HEARS:
         if (!leases_is_voter(c) /* the address belonged to a voter before */ || !leases_know_place(c) ||
-            sync_is_stuck(c))
+            sync_is_stuck(c) || !bootstrap_lets_vote(c))
             return false;
         if (m->type == GRANT_RENEW) {
             reply.type = GRANT_RENEWED;

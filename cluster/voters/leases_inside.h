@@ -5,6 +5,7 @@
 #include "cluster/cluster_inside.h"
 #include "cluster/standby_placement.h"
 #include "cluster/voters/grant_message.h"
+#include "cluster/voters/history_id.h"
 #include "cluster/voters/voters_heard.h"
 #include "cluster/voters/voter_message.h"
 
@@ -79,15 +80,19 @@ struct leases {
     uint64_t voted_record; /* the number of that record */
     struct vote_sync sync;
     struct recalled_place recalled;
+    bool is_admitted;       /* it may vote under record 0; see leases_bootstrap.c */
+    int64_t seeds_asked_us; /* while it is not */
     /* The rest is used only if this node is strict. */
     struct serving_lease_terms terms;
     bool is_outsider; /* the record is joint, and this node is not among the old voters */
     /* True if this node serves only what the voters allow. Until all nodes are strict, this node asks the
      * voters, but serves without their permission. */
     bool bound;
-    bool unclear; /* the seeds do not say which nodes are the voters, so `bound` stays false */
-    bool alone;   /* there has never been another node */
-    bool first;   /* this node was alone, and other nodes get no keys from it before it needs leases */
+    bool unclear; /* the seeds do not say which nodes are the voters, for one of the next two reasons */
+    uint32_t ambiguous_seeds; /* see cluster_set_ambiguous_seeds() */
+    bool has_indirect_seed;   /* a node has answered at a seed that is not its own address */
+    bool alone;               /* there has never been another node */
+    bool first; /* this node was alone, and other nodes get no keys from it before it needs leases */
     bool has_heard_quorum;
     struct quorum_outage outage;
     bool has_quorum;                 /* in this round; see wait_note_quorum() */
@@ -155,9 +160,8 @@ struct leases_others {
     bool free;          /* some nodes ask for leases, but do not need them yet */
 };
 struct leases_others leases_others(const struct cluster *);
-/* Called if it is not certain which nodes are the voters. From now on, this node serves without leases, and
- * reports this to the others. */
-void leases_unclear(struct cluster *);
+/* If this node was started alone and still serves without leases, it needs them from now on. */
+void leases_bind_first(struct cluster *);
 
 /* ---- leases_voters.c: which nodes are the voters ---- */
 /* Returns the living node that is this voter, or NULL. */
@@ -168,8 +172,10 @@ bool leases_voter_is_self(const struct cluster *, unsigned voter);
 unsigned leases_voter_of(const struct cluster *, const struct message_sender *);
 /* Returns the present record. For record 0, it has the ids of the nodes that live at the addresses. */
 struct voters_record leases_record(const struct cluster *);
-/* Uses this record from now on, if it replaces the present one. */
-void leases_adopt(struct cluster *, const struct voters_record *);
+/* Uses this record and this history from now on, if the record replaces the present one. */
+void leases_adopt(struct cluster *, const struct voters_record *, uint64_t history, enum voters_cause);
+/* Forgets the history and the votes under record 0, because `unclear` has changed its list. */
+void leases_restart_record_0(struct cluster *);
 /* Numbers this record as the successor of voters that are lost, and tells all nodes. They drop their items.
  */
 void leases_replace_lost(struct cluster *, struct voters_record *);
@@ -195,6 +201,30 @@ bool seeds_may_substitute(const struct cluster *);
 bool seeds_have_substitute(const struct cluster *, unsigned voter);
 /* Replaces the voters if a majority of them has substitutes. */
 void seeds_recover(struct cluster *);
+
+/* ---- leases_bootstrap.c: this node has no state ---- */
+void bootstrap_recall(struct cluster *);
+/* Returns false if this voter must not answer a question yet. Call it only when its silence is over. */
+bool bootstrap_lets_vote(struct cluster *);
+void bootstrap_on_advert(struct cluster *);
+/* Nodes that are not strict have no timer, so they ask the other seeds only when they should vote. */
+void bootstrap_on_question(struct cluster *);
+void bootstrap_on_indirect_seed(struct cluster *);
+/* Called once a second, and when a node joins. */
+void bootstrap_decide(struct cluster *);
+enum cluster_start bootstrap_state(const struct cluster *);
+void bootstrap_check(const struct cluster *);
+
+/* ---- leases_history.c: the first cluster and a second one ---- */
+/* Returns a new history that begins with this record. */
+uint64_t history_next(const struct cluster *, const struct voters_record *first);
+/* Sets HISTORY_VOTES_WITHOUT_FILES. */
+void history_let_all_vote(struct cluster *);
+/* Returns true if this node may choose records and be named in them. */
+bool history_lets_vote_by_id(const struct cluster *);
+/* Returns true if the sender of this advert has another history, and will have to give up its record. */
+bool history_is_overruled(const struct cluster *, const struct voter_message *);
+void history_hear(struct cluster *, const struct voter_message *advert);
 
 /* ---- leases_adverts.c: what the nodes say about themselves as possible voters ---- */
 /* Returns true if this node could be a voter now. */
@@ -239,6 +269,9 @@ void leases_about_voters(struct cluster *, const struct message_sender *, const 
 /* ---- leases_lead.c: when the voters have to change ---- */
 void leading_decide(struct cluster *, int64_t now_us);
 int64_t leading_next_us(const struct cluster *);
+/* Returns voters for a new beginning: this node, and two others if there are enough. The number is not set.
+ */
+struct voters_record leading_pick_voters(const struct cluster *);
 /* Returns true if this node stops, and another one can soon vote instead. */
 bool leading_hands_over(struct cluster *);
 /* Returns true if the nodes that stay have a majority of the voters now, but not without this one and

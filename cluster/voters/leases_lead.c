@@ -33,11 +33,13 @@ enum {
 /* ---- voters that must be replaced ------------------------------------------------ */
 
 /* Returns true if some node has another list of voters in its cluster-seeds. It can join only when the
- * present voters are known by their ids. */
+ * present voters are known by their ids. The same holds if the name of a seed leads to several nodes now. */
 static bool lists_differ(const struct cluster *c)
 {
     if (c->leases->record.number > 0)
         return false;
+    if (c->leases->ambiguous_seeds != 0)
+        return true;
     FOR_EACH_MEMBER (r, c->members) {
         const struct voter_advert *advert = r->state <= MEMBER_SUSPECT ? adverts_of(c, r) : NULL;
 
@@ -128,7 +130,7 @@ static unsigned count_in_zone(const struct cluster *c, const struct voters_recor
     return count;
 }
 
-/* One of the first seeds is best, because those without a vote can begin a second cluster if they lose their
+/* One of the first seeds is best, because seeds without a vote can begin a second cluster if all lose their
  * state files. Next comes the zone with the fewest voters. A node without a zone may be in any of them. */
 static unsigned points_of(const struct cluster *c, const struct record *r, const struct voters_record *w)
 {
@@ -460,6 +462,7 @@ void leading_decide(struct cluster *c, int64_t now)
     lead->look_us = now + (seeds_need_record(c) && adverts_are_complete(c) ? FIRST_LOOK_US : LOOK_US);
     if (seeds_note_voters(c))
         leases_remember(c);
+    bootstrap_decide(c);
     seeds_recover(c);
     if (!lead->active)
         look_at_voters(c, now);
@@ -615,21 +618,34 @@ void leases_drain(struct cluster *c)
 
 /* ---- most voters are lost for good -------------------------------------------- */
 
-/* This node votes, and two others if there are enough. They need not be ready, because all voters forget
- * their grants, and are silent for the time of a lease. */
+static void add_living(const struct cluster *c, struct voters_record *w, bool only_seeds)
+{
+    FOR_EACH_MEMBER (r, c->members)
+        if (w->count < 3 && r->state == MEMBER_ALIVE && !has(w, &r->id) && adverts_of(c, r) != NULL &&
+            !adverts_say(c, r, NODE_STOPS | NODE_FORGETS) && (!only_seeds || seeds_include(c, &r->address)))
+            add(w, &r->id, &r->address);
+}
+
+/* The voters need not be ready, because no node has a lease that they would have to continue. */
+struct voters_record leading_pick_voters(const struct cluster *c)
+{
+    struct voters_record picked = {.count = 0}, w = {.count = 0};
+
+    add(&w, &c->self, &membership_own_record(c->members)->address);
+    add_living(c, &w, true);
+    add_living(c, &w, false);
+    picked.count = w.count == 3 ? 3 : 1;
+    memcpy(picked.voter, w.voter, picked.count * sizeof *picked.voter);
+    return picked;
+}
+
 bool cluster_voters_are_lost(struct cluster *c)
 {
-    struct voters_record next = {.count = 0}, w = {.count = 0};
+    struct voters_record next;
 
     if (!leases_are_used(c) || cluster_hears_voters(c) || c->draining || c->left)
         return false;
-    add(&w, &c->self, &membership_own_record(c->members)->address);
-    FOR_EACH_MEMBER (r, c->members)
-        if (w.count < 3 && r->state == MEMBER_ALIVE && !has(&w, &r->id) && adverts_of(c, r) != NULL &&
-            !adverts_say(c, r, NODE_STOPS | NODE_FORGETS))
-            add(&w, &r->id, &r->address);
-    next.count = w.count == 3 ? 3 : 1;
-    memcpy(next.voter, w.voter, next.count * sizeof *next.voter);
+    next = leading_pick_voters(c);
     leases_replace_lost(c, &next);
     cluster_arm(c);
     return true;

@@ -8,7 +8,7 @@
  * (2) A substitute gets the vote only by a new record.
  * (3) If a majority of the voters has substitutes, no record can be chosen. A node that has seen these voters
  * at their seed addresses then declares them lost, as an operator would. It does so only if the substitutes
- * are a majority of the first seeds, because these would otherwise have begun a cluster by themselves. */
+ * are a majority of the first seeds, and if it knows the node at each of the others. */
 #include "cluster/voters/leases_inside.h"
 
 unsigned seeds_find(const struct cluster *c, const struct address *at)

@@ -66,7 +66,9 @@ struct voters_record leases_record(const struct cluster *c)
 
 static uint64_t list_of(const struct cluster *c, const struct voters_record *r)
 {
-    return r->number == 0 ? c->leases->first_list : voters_hash(r) ^ (uint64_t)c->options.lease_us;
+    if (r->number == 0)
+        return c->leases->unclear ? ~c->leases->first_list : c->leases->first_list;
+    return voters_hash(r) ^ (uint64_t)c->options.lease_us;
 }
 
 void leases_remember(struct cluster *c)
@@ -164,7 +166,7 @@ static void ask_others(struct cluster *c, const struct voters_record *next)
     memset(l->ask_all, 0, sizeof l->ask_all);
 }
 
-/* Somebody has said that most voters are lost for good. So nobody knows which items are current. */
+/* Most voters are lost for good, or belong to another history. So no node knows which items are current. */
 static void start_over(struct cluster *c)
 {
     struct leases *l = c->leases;
@@ -177,10 +179,11 @@ static void start_over(struct cluster *c)
     voter_start_over(&l->voter, cluster_now(c));
 }
 
-void leases_adopt(struct cluster *c, const struct voters_record *next)
+void leases_adopt(struct cluster *c, const struct voters_record *next, uint64_t history,
+                  enum voters_cause cause)
 {
     struct leases *l = c->leases;
-    bool lost = voters_were_lost(next, &l->record), is_foreign = next->number == l->record.number;
+    bool lost = voters_were_lost(next, &l->record) || cause == VOTERS_OF_OTHER_HISTORY;
 
     if (!voters_replace(next, &l->record))
         return;
@@ -191,7 +194,8 @@ void leases_adopt(struct cluster *c, const struct voters_record *next)
     l->terms.adopted_us = cluster_now(c);
     l->unclear = false;
     l->leading.active = false;
-    l->memory = (struct voters_memory){.record = *next, .list = l->list, .seeds = l->memory.seeds};
+    l->memory = (struct voters_memory){
+        .record = *next, .list = l->list, .seeds = l->memory.seeds, .history = history};
     (void)seeds_note_voters(c);
     if (lost)
         start_over(c);
@@ -200,16 +204,28 @@ void leases_adopt(struct cluster *c, const struct voters_record *next)
     if (leases_are_used(c)) /* answers count only if the questions are sent after this moment */
         l->round_us = cluster_now(c) + 1;
     if (c->hooks.voters != NULL)
-        c->hooks.voters(c->hooks.owner, next, is_foreign);
+        c->hooks.voters(c->hooks.owner, next, cause);
     if (leases_are_used(c) && c->started) /* the change may have ended leases */
         leases_look(c);
 }
 
 void leases_replace_lost(struct cluster *c, struct voters_record *next)
 {
-    next->number = (c->leases->record.number / VOTERS_LOST_STEP + 1) * VOTERS_LOST_STEP;
-    leases_adopt(c, next);
+    next->number = voters_number_after_loss(&c->leases->record);
+    leases_adopt(c, next, history_next(c, next), VOTERS_FOLLOW);
     adverts_tell_all(c);
+}
+
+void leases_restart_record_0(struct cluster *c)
+{
+    struct leases *l = c->leases;
+
+    set_terms(c);
+    voter_forget(&l->voter);
+    l->memory = (struct voters_memory){
+        .record = l->record, .list = l->list, .seeds = l->memory.seeds, .history = HISTORY_NONE};
+    leases_remember(c);
+    cluster_tell_vitals(c);
 }
 
 /* Returns true if a node with these vitals asks other voters than this one. */
@@ -253,4 +269,5 @@ void leases_recall(struct cluster *c)
     if (c->options.memory.seeds.list == l->first_list)
         l->memory.seeds = c->options.memory.seeds;
     l->memory.seeds.list = l->first_list;
+    bootstrap_recall(c);
 }

@@ -41,6 +41,7 @@ struct voters_memory {
     uint64_t list;
     struct choice choice;
     struct seed_voters seeds;
+    uint64_t history; /* see history_id.h */
 };
 /* Returns false if the voter has promised a higher ballot. */
 bool paxos_promise(struct choice *, const struct ballot *);

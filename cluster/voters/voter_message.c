@@ -7,7 +7,7 @@ enum { HEAD = 3 + 5 * 8 };
 size_t voter_message_write(const struct voter_message *m, uint8_t room[VOTER_MESSAGE_MAX])
 {
     uint64_t numbers[] = {m->list, m->ballot.round, m->type == VOTER_HERE ? m->seeds : m->ballot.leader,
-                          m->accepted.round, m->accepted.leader};
+                          m->accepted.round, m->type == VOTER_HERE ? m->history : m->accepted.leader};
 
     room[0] = MESSAGE_VERSION;
     room[1] = (uint8_t)m->type;
@@ -31,8 +31,10 @@ bool voter_message_read(struct slice packet, struct voter_message *m)
                                 .list = be64toh(numbers[0]),
                                 .ballot = {be64toh(numbers[1]), be64toh(numbers[2])},
                                 .accepted = {be64toh(numbers[3]), be64toh(numbers[4])}};
-    if (m->type == VOTER_HERE)
+    if (m->type == VOTER_HERE) {
         m->seeds = m->ballot.leader;
+        m->history = m->accepted.leader;
+    }
     if (rest.len > 0 && (!voters_read(&rest, &m->record) || rest.len > 0))
         return false;
     /* Rounds must be small enough to be raised further. */

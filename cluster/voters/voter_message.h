@@ -4,7 +4,7 @@
  *
  *   version:1  type:1  flags:1  list:8  round:8 leader:8  round:8 leader:8  record
  *
- *   here      74  list seeds        "This is my record, and my state"; also the answer to itself
+ *   here      74  list seeds history   "This is my record, and my state"; also the answer to itself
  *   promise   75  list ballot       "Please take part in no lower ballot than this one"
  *   promised  76  list ballot ballot record   "I promise this." The second ballot and the record are what the
  *                                   voter has already accepted
@@ -14,7 +14,7 @@
  *
  * `list` is the hash of the sender's present record. The record is left out if it is that of cluster-seeds.
  * `seeds` is the hash of its first seeds. It takes the place of the first leader, which older versions set to
- * 0 and ignore.
+ * 0 and ignore. In the same way, `history` (history_id.h) takes the place of the second leader.
  */
 #ifndef CORRAL_VOTER_MESSAGE_H
 #define CORRAL_VOTER_MESSAGE_H
@@ -47,7 +47,7 @@ enum {
 struct voter_message {
     enum voter_message_type type;
     uint8_t flags;
-    uint64_t list, seeds;
+    uint64_t list, seeds, history;
     struct ballot ballot, accepted;
     struct voters_record record; /* number 0: none */
 };

@@ -4,10 +4,11 @@
  * written to a log.
  *
  * A cluster begins with record 0: the voters are the first nodes in cluster-seeds, and any process at their
- * addresses may vote. All later records name the voters by their node ids. A set of voters is never replaced
- * at once. Between two sets, there is a *joint* record, which contains the old set and the new one. While it
- * is valid, a majority of each of them is needed for everything. So any two nodes with a serving lease have a
- * voter in common, also if they know different records.
+ * addresses may vote once it is admitted (leases_bootstrap.c). All later records name the voters by their
+ * node ids. A set of voters is never replaced at once. Between two sets, there is a *joint* record, which
+ * contains the old set and the new one. While it is valid, a majority of each of them is needed for
+ * everything. So any two nodes with a serving lease have a voter in common, also if they know different
+ * records.
  *
  * paxos.h has the rules by which the voters choose the next record. */
 #ifndef CORRAL_VOTER_RECORD_H
@@ -66,6 +67,10 @@ bool voters_replace(const struct voters_record *, const struct voters_record *kn
 /* If most voters are lost for good, somebody has to say so. Then the number rises by this step, which never
  * happens otherwise. */
 #define VOTERS_LOST_STEP (UINT64_C(1) << 32)
+static inline uint64_t voters_number_after_loss(const struct voters_record *r)
+{
+    return (r->number / VOTERS_LOST_STEP + 1) * VOTERS_LOST_STEP;
+}
 /* Returns true if this has happened between the two records. Then no node knows which items are current. */
 static inline bool voters_were_lost(const struct voters_record *r, const struct voters_record *before)
 {

@@ -146,8 +146,6 @@ static enum cluster_binding binding_of(const struct cluster *c, const struct lea
         return CLUSTER_UNASKED;
     if (c->leases->bound)
         return CLUSTER_BOUND;
-    if (c->leases->unclear)
-        return CLUSTER_UNCLEAR;
     if (others->without > 0)
         return CLUSTER_MIXED;
     return c->leases->alone ? CLUSTER_ALONE : CLUSTER_BINDS;
@@ -212,6 +210,7 @@ void cluster_voters(const struct cluster *c, struct cluster_voters *out)
     if (!leases_are_used(c))
         return;
     out->needed = c->left ? cluster_took_majority(c) : leading_is_stuck(c);
+    out->start = bootstrap_state(c);
     out->voters = c->leases->record.count;
     out->answering = (unsigned)__builtin_popcount(leases_answering(c));
     out->vouching = vouching(c, &vouch_for_all);

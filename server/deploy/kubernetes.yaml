@@ -90,7 +90,7 @@ metadata:
 spec:
   serviceName: corral-nodes
   replicas: 3
-  # Start all nodes at once, because none serves keys until most of the seeds run.
+  # Start all nodes at once, because none serves keys until the seeds run.
   podManagementPolicy: Parallel
   selector:
     matchLabels:

@@ -122,13 +122,13 @@ static bool on_saves(void *owner)
     return n->fleet->saves;
 }
 
-static void on_voters(void *owner, const struct voters_record *r, bool is_foreign)
+static void on_voters(void *owner, const struct voters_record *r, enum voters_cause cause)
 {
     struct fleet_node *n = owner;
     char text[VOTERS_MAX * 8] = "";
     size_t len = 0;
 
-    (void)is_foreign;
+    (void)cause;
     n->record = r->number;
     if (!n->fleet->trace)
         return;

@@ -370,6 +370,83 @@ static bool voters_are_lost(uint64_t seed)
     return true;
 }
 
+/* ---- the only seed is one name for the first three nodes ---------------------- */
+
+static struct fleet *fleet_with_one_name(uint64_t seed, bool forgets)
+{
+    struct fleet *f = fleet_of(seed, 1);
+
+    f->forgets = forgets;
+    f->options.voters[0].port = 0;
+    f->options.voter_names = 1;
+    return f;
+}
+
+static void start_by_name(struct fleet *f, unsigned node)
+{
+    fleet_start(f, node);
+    cluster_set_ambiguous_seeds(f->nodes[node].cluster, 1);
+}
+
+static bool survives_partition(struct fleet *f)
+{
+    unsigned node = pick(f, 3);
+
+    world_side(f->world, node, 1);
+    fleet_run(f, 10 * FLEET_SECOND);
+    EXPECT(fleet_share(f, node) == 0 && fleet_unserved(f) == 0);
+    world_side(f->world, node, 0);
+    EXPECT(until_voters(f, 3, 40 * FLEET_SECOND) >= 0);
+    fleet_check(f);
+    return true;
+}
+
+static bool name_has_all_addresses(uint64_t seed, bool forgets)
+{
+    struct fleet *f = fleet_with_one_name(seed, forgets);
+
+    start_by_name(f, 0);
+    start_by_name(f, 1);
+    fleet_run(f, 20 * FLEET_SECOND);
+    EXPECT(fleet_unserved(f) == f->options.rules.granules);
+    start_by_name(f, 2);
+    EXPECT(until_voters(f, 3, 6 * FLEET_SECOND) >= 0);
+    for (unsigned i = 0; i < 3; i++) {
+        EXPECT(drain(f, i) >= 0);
+        start_by_name(f, i);
+        EXPECT(until_voters(f, 3, 40 * FLEET_SECOND) >= 0);
+        EXPECT(all_is_kept(f, 3));
+    }
+    EXPECT(survives_partition(f));
+    fleet_free(&f);
+    return true;
+}
+
+/* The first node has found only itself, and looks the name up again much later. */
+static bool name_gets_more_addresses(uint64_t seed, bool forgets)
+{
+    struct fleet *f = fleet_with_one_name(seed, forgets);
+    struct address first = world_address(0);
+
+    fleet_start(f, 0);
+    cluster_voter_found(f->nodes[0].cluster, 0, &first);
+    EXPECT(until_voters(f, 1, 10 * FLEET_SECOND) >= 0);
+    start_by_name(f, 1);
+    start_by_name(f, 2);
+    fleet_run(f, 30 * FLEET_SECOND);
+    cluster_set_ambiguous_seeds(f->nodes[0].cluster, 1);
+    EXPECT(until_voters(f, 3, 40 * FLEET_SECOND) >= 0);
+    EXPECT(all_is_kept(f, 1) && survives_partition(f));
+    fleet_free(&f);
+    return true;
+}
+
+static bool one_name_for_all(uint64_t seed)
+{
+    return name_has_all_addresses(seed, false) && name_has_all_addresses(seed, true) &&
+           name_gets_more_addresses(seed, false) && name_gets_more_addresses(seed, true);
+}
+
 /* ---- with faults ------------------------------------------------------------ */
 
 static void trouble(struct fleet *f, bool wipes)
@@ -377,9 +454,9 @@ static void trouble(struct fleet *f, bool wipes)
     unsigned node = pick(f, MACHINES), other = pick(f, MACHINES);
 
     if (!fleet_runs(f, node)) {
-        /* If one of the first voters loses its state file, and reaches nobody, it begins another cluster.
-         * This is a known limit. */
-        if (wipes && node >= f->options.voter_count && pick(f, 3) == 0)
+        /* If most of the first seeds lose their state files while other nodes vote, they may begin a second
+         * cluster. */
+        if (wipes && (node >= f->options.voter_count || node < f->options.voter_count / 2) && pick(f, 3) == 0)
             fleet_wipe(f, node);
         fleet_start(f, node);
         return;
@@ -469,6 +546,7 @@ const struct story voter_stories[] = {
     {"voters-later", successor_comes_later, false, "a voter leaves, and a node that joins later replaces it"},
     {"voters-disks", disks_fail, false,
      "voters cannot write their state files, and their machines are replaced"},
+    {"voters-one-name", one_name_for_all, false, "the only seed is one name for three nodes"},
     {"voters-lost", voters_are_lost, false,
      "two of three voters are lost for good, and the cluster gets new ones"},
     {"voters-trouble", voters_change_in_trouble, false,

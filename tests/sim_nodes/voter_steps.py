@@ -7,7 +7,7 @@ import re
 import disk
 import world
 from machine import sleep
-from steps import VOTERS, between, change_routes_by, step
+from steps import VOTERS, Stuck, between, change_routes_by, step
 
 CALM = 5  # seconds
 
@@ -111,6 +111,32 @@ def majority_loses_files(w, voters):
     for k in majority:
         crash(w, k)
         w.nodes.replace_machine(k)
+
+
+@voter_step
+def seeds_restart_without_files(w, voters):
+    """Most seeds stop as planned, and return without their files while they reach no other node. Only all of them together
+    may begin a second cluster, and then any key may be lost."""
+    most = min(len(w.nodes.seeds), len(w.nodes.places) - 1)
+    wiped = w.random.sample(w.nodes.seeds, w.random.randint(len(w.nodes.seeds) // 2 + 1, most))
+    may_begin = len(wiped) == len(w.nodes.seeds)
+    for k in w.nodes.running() if may_begin else wiped:
+        announce(w, k, "may lose its keys")
+    for k in wiped:
+        w.stop([k])
+        w.nodes.replace_machine(k)
+        w.settle()
+    routes = between(wiped, set(w.nodes.places) - set(wiped))
+    change_routes_by(1, routes, cuts=1)
+    for k in wiped:
+        w.start(k)
+    sleep(w.random.choice([1, 4, 8]))
+    for client in w.bystanders:
+        client.overwrite(wiped[0])
+    if not may_begin and any(w.nodes.figures(k).get("granules_held", "0") != "0" for k in wiped):
+        raise Stuck("nodes without files have begun a cluster although a seed is missing")
+    change_routes_by(-1, routes, cuts=1)
+    w.settle()
 
 
 @voter_step

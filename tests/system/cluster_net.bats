@@ -81,16 +81,19 @@ held_by() { capture net_info "$1" cluster_granules_held && test "$CAPTURED" "$2"
     done
 }
 
-@test "if cluster-seeds are not the nodes' own addresses, the nodes find each other, but promise only available" {
+@test "if cluster-seeds are not the nodes' own addresses, the nodes serve only after an operator's command" {
     net_up 3
     for k in 1 2 3; do
         at "$k" ip addr add "$NET.10$k/24" dev eth0
         net_node "$k" --bind 0.0.0.0 --cluster-seeds "$NET.101 $NET.102 $NET.103"
     done
+    eventually is 3 net_info 1 cluster_members_alive
+    eventually grep -q 'cluster-announce-ip.*corral voters --lost' "$BATS_TEST_TMPDIR/log.1"
+    is 0 net_info 1 cluster_granules_held
+    is OK net_cli 1 CLUSTER VOTERS LOST
     eventually net_agree 3 1 2 3
     for k in 1 2 3; do
         is OK net_cli "$k" SET "k:$k" v
-        eventually is available net_info "$k" cluster_consistency
+        is strict net_info "$k" cluster_consistency
     done
-    eventually eval 'net_info 1 cluster_advice | grep -q "cluster-seeds do not say\|older version"'
 }

@@ -63,6 +63,46 @@ leave()
     is value at 2 GET key
 }
 
+@test "a new cluster waits for all its first seeds, unless an operator runs the command that corral status names" {
+    local i
+
+    SEEDS=
+    for i in 0 1 2; do
+        choose_port "CLUSTER_PORTS[$i]"
+        SEEDS="$SEEDS 127.0.0.1:${CLUSTER_PORTS[i]}"
+    done
+    start_member 0
+    start_member 1
+    eventually grep -q "all first seeds answer: start the node at .*'corral voters --lost'" "$LOG"
+    status_says "all first seeds answer.*'corral voters --lost'"
+    is 0 info_at 1 cluster_granules_held
+    corral voters --lost
+    eventually settled 1 0 1
+    is OK cli SET key value
+    start_member 2
+    eventually settled 3 0 1 2
+    is value at 2 GET key
+}
+
+# bats test_tags=extended
+@test "nodes whose only seed is one name for all of them choose three voters" {
+    local i port
+
+    unshare --mount true || skip "only root can replace /etc/hosts"
+    printf '127.0.1.%d cache.test\n' 1 2 3 >"$BATS_TEST_TMPDIR/hosts"
+    # shellcheck disable=SC2016 # the inner shell expands the words
+    INSIDE=(unshare --mount sh -c 'mount --bind "$0" /etc/hosts && RESOLV_MULTI=on exec "$@"' "$BATS_TEST_TMPDIR/hosts")
+    port=$(free_port)
+    SEEDS=cache.test
+    for i in 0 1 2; do
+        CLUSTER_PORTS[i]=$port
+        start_member "$i" --bind "127.0.1.$((i + 1)) 127.0.0.1" --cluster-announce-ip "127.0.1.$((i + 1))"
+        ((i != 1)) || eventually status_says 'cluster-seeds do not say which nodes are voters'
+    done
+    eventually settled 3 0 1 2
+    is strict info_at 0 cluster_consistency
+}
+
 # ---- disks ----
 
 fill_keys()

@@ -272,6 +272,7 @@ END
     start_member 0 --http-port "$HTTP_PORT"
     eventually is "the node has not reached a majority of the voters since it started" get /readyz
     start_member 1
+    start_member 2
     eventually is_ready
 }
 

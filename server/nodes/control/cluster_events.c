@@ -1,4 +1,7 @@
 /* cluster_events.c - the hooks through which the cluster reports on members, voters and losses. */
+#include "server/core/stats/command_stats.h"
+#include "server/core/stats/slow_requests.h"
+#include "server/core/stats/statistics.h"
 #include "server/nodes/control/control_inside.h"
 #include "server/nodes/loss/losses.h"
 #include "server/store/eviction/moved.h"
@@ -49,6 +52,20 @@ static void on_failed_over(void *owner, unsigned granule)
         losses_add_failover(c->losses, granule);
 }
 
+static bool has_written(void *owner)
+{
+    struct control *c = owner;
+    struct stats *stats = slow_requests_stats(c->server);
+    bool some = stats == NULL;
+    struct counters n;
+
+    for (size_t i = 0; !some && i < command_count(); i++)
+        some = (command_at(i)->flags & CMD_WRITE) && stats->rows[i].calls > 0;
+    stats_free(&stats);
+    statistics_sum(c->server, &n);
+    return some || n.mc_cmd_set + n.mc_cmd_meta + n.mc_cmd_flush + n.mc_cmd_touch + n.mc_delete_misses > 0;
+}
+
 /* Written at once, because a voter must not answer before. */
 static void on_remember(void *owner, const struct voters_memory *memory, uint64_t save)
 {
@@ -60,7 +77,7 @@ static void on_remember(void *owner, const struct voters_memory *memory, uint64_
         state_writer_give(c->writer, &c->state);
 }
 
-static void on_voters(void *owner, const struct voters_record *record, bool is_foreign)
+static void on_voters(void *owner, const struct voters_record *record, enum voters_cause cause)
 {
     char text[VOTERS_MAX * (NODE_ID_TEXT + 2)] = "", endpoints[VOTERS_MAX * ADDRESS_TEXT_MAX] = "";
     size_t len = 0;
@@ -79,12 +96,17 @@ static void on_voters(void *owner, const struct voters_record *record, bool is_f
     }
     log_event(LOG_LEVEL_NOTICE, "cluster_voters", "record=%llu complete=%d voters=\"%s\" endpoints=\"%s\"",
               (unsigned long long)record->number, !voters_are_joint(record), text, endpoints);
-    if (record->number % VOTERS_LOST_STEP == 0)
+    if (cause == VOTERS_OF_TWO_HISTORIES)
         log_event(
             LOG_LEVEL_WARNING, "cluster_begins_empty",
-            "reason=\"a majority of the voters is lost, or has returned without its cluster-config-file\": "
-            "no voter can confirm the keys, so all nodes drop them");
-    else if (is_foreign)
+            "reason=\"two clusters with the same seeds have met\": each may have outdated values, so all "
+            "nodes drop their keys");
+    else if (record->number % VOTERS_LOST_STEP == 0)
+        log_event(LOG_LEVEL_WARNING, "cluster_begins_empty",
+                  "reason=\"a majority of the voters is lost, or has returned without its "
+                  "cluster-config-file, or two "
+                  "clusters have met\": no voter can confirm the keys, so all nodes drop them");
+    else if (cause != VOTERS_FOLLOW)
         log_event(LOG_LEVEL_WARNING, "cluster_begins_empty",
                   "reason=\"other nodes have formed their own cluster, perhaps after losing their files\": "
                   "this node joins them, and their voters cannot confirm its keys");
@@ -98,6 +120,7 @@ struct cluster_hooks events_hooks(struct control *c)
                                .leased = terms_leased,
                                .let_go = publish_let_go,
                                .voters = on_voters,
+                               .has_written = has_written,
                                .saves = drain_saves,
                                .returns_keys = drain_returns_keys,
                                .lost = on_lost,

@@ -126,6 +126,33 @@ static void advise_on_voters(const struct cluster_voters *voters, char *text, si
                  ". If %s stopped for good, type 'corral voters --lost'", one ? "it has" : "they have");
 }
 
+/* Returns false if this node does not wait for its seeds, or if there is a more likely reason. */
+static bool advise_on_start(const struct cluster_voters *voters, char *text, size_t len)
+{
+    static const char remedy[] = "If no other node of this cluster runs, 'corral voters --lost' begins with "
+                                 "the nodes that answer";
+    char nodes[VOTER_SET_MAX * ADDRESS_TEXT_MAX + 32];
+    unsigned absent;
+
+    if (voters->start == START_HAS_UNCLEAR_SEEDS) {
+        snprintf(text, len,
+                 "cluster-seeds do not say which nodes are voters, so the cluster has none until a node "
+                 "announces each of their addresses: start all these nodes, or name each node in "
+                 "cluster-seeds. %s",
+                 remedy);
+        return true;
+    }
+    if (voters->start == START_IS_DONE || voters->enough || voters->strangers || voters->doubled ||
+        find(voters, VOTER_STATUS_OTHER_LIST) != NULL ||
+        (absent = name_absent(voters, nodes, sizeof nodes)) == 0)
+        return false;
+    snprintf(text, len,
+             "this node has no state of a cluster, so it serves nothing until all first seeds answer: start "
+             "%.300s; if %s, check the network and cluster-announce-ip. %s",
+             nodes, absent == 1 ? "it runs" : "they run", remedy);
+    return true;
+}
+
 void consistency_advice(const struct cluster_voters *voters, char text[CONSISTENCY_ADVICE_MAX])
 {
     char id[NODE_ID_TEXT + 1] = "";
@@ -133,20 +160,18 @@ void consistency_advice(const struct cluster_voters *voters, char text[CONSISTEN
     text[0] = '\0';
     switch (voters->binding) {
     case CLUSTER_UNASKED:
-    case CLUSTER_ALONE:
-    case CLUSTER_BINDS: return;
-    case CLUSTER_BOUND: advise_on_voters(voters, text, CONSISTENCY_ADVICE_MAX); return;
+    case CLUSTER_ALONE: return;
+    case CLUSTER_BINDS:
+    case CLUSTER_BOUND:
+        if (!advise_on_start(voters, text, CONSISTENCY_ADVICE_MAX) && voters->binding == CLUSTER_BOUND)
+            advise_on_voters(voters, text, CONSISTENCY_ADVICE_MAX);
+        return;
     case CLUSTER_MIXED:
         node_id_to_text(&voters->one, id);
         snprintf(text, CONSISTENCY_ADVICE_MAX,
                  "%u node%s of an older version or with consistency available, for example %s: consistency "
                  "is strict only when all nodes are",
                  voters->without, voters->without == 1 ? " is" : "s are", id);
-        return;
-    case CLUSTER_UNCLEAR:
-        snprintf(text, CONSISTENCY_ADVICE_MAX,
-                 "cluster-seeds do not say which nodes are voters: write the address of each single node, "
-                 "the same list on all nodes");
         return;
     }
 }
@@ -244,8 +269,8 @@ void consistency_line(const struct cluster_voters *voters, size_t i, char *line,
 
 static bool is_same(const struct cluster_voters *a, const struct cluster_voters *b)
 {
-    return a->binding == b->binding && a->answering == b->answering && a->without == b->without &&
-           a->strangers == b->strangers && a->doubled == b->doubled;
+    return a->binding == b->binding && a->start == b->start && a->answering == b->answering &&
+           a->without == b->without && a->strangers == b->strangers && a->doubled == b->doubled;
 }
 
 /* Warns once, and only after a while, because votes move during a rolling restart. */

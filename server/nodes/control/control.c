@@ -207,6 +207,7 @@ static void turn(struct control *c, int limit_ms)
         seeds_tell(c);
         seeds_look_up(c);
     }
+    real_transport_hurry_seeds(c->transport, cluster_misses_seeds(c->cluster));
     if (c->server->standby != NULL)
         standbys_turn(c);
     now = clock_ticks_ms();

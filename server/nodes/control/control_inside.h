@@ -92,7 +92,6 @@ struct control {
     struct address found[SEEDS_MAX + MET_MAX]; /* their current addresses */
     size_t found_count;
     unsigned voters;        /* number of seeds, from the first one on, that are voters */
-    bool voters_unclear;    /* this was already logged */
     int64_t drain_until_ms; /* 0: the node does not drain */
     int64_t drain_began_ms, drain_looked_ms;
     uint64_t drain_moved; /* how many items this node had given and taken at the last look */

@@ -18,27 +18,22 @@ void seeds_tell(struct control *c)
     membership_seeds(cluster_membership(c->cluster), all, count + c->state.peer_count, count);
 }
 
-/* Looks up the addresses of the voters. The name of a voter must lead to exactly one node. */
+/* Looks up the addresses of the first voters. */
 static void find_voters(struct control *c)
 {
     bool v4 = address_is_v4(&c->place.told);
     struct address at, found;
+    uint32_t ambiguous = 0;
 
-    for (unsigned i = 0; i < c->voters && !c->voters_unclear; i++) {
+    for (unsigned i = 0; i < c->voters; i++) {
         unsigned count =
             address_parse(c->seeds[i], &at) ? 0 : real_transport_seed(c->transport, i, v4, &found);
 
         if (count == 1)
             cluster_voter_found(c->cluster, i, &found);
-        if (count <= 1 || !cluster_voters_unclear(c->cluster))
-            continue;
-        c->voters_unclear = true;
-        log_event(LOG_LEVEL_WARNING, "cluster_seats_unclear",
-                  "seed=%s addresses=%u: this name leads to several nodes, so it is not clear which nodes "
-                  "are voters, and the cluster works as with consistency available. Write the address of "
-                  "each single node into cluster-seeds, the same list on all nodes",
-                  c->seeds[i], count);
+        ambiguous |= (uint32_t)(count > 1) << i;
     }
+    cluster_set_ambiguous_seeds(c->cluster, ambiguous);
 }
 
 static void seeds_found(void *owner, const struct address *addresses, size_t count)

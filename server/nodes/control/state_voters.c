@@ -51,6 +51,8 @@ size_t state_print_voters(const struct voters_memory *m, char text[STATE_VOTERS_
     len = (size_t)snprintf(text, room, "record %" PRIu64 " %" PRIu64 "\n", m->record.number, m->list);
     if (m->record.number > 0)
         len += print_voters(&m->record, text + len, room - len);
+    if (m->history != 0)
+        len += (size_t)snprintf(text + len, room - len, "history %" PRIu64 "\n", m->history);
     if (m->choice.promised.round > 0)
         len += (size_t)snprintf(text + len, room - len, "promised %" PRIu64 " %" PRIu64 "\n",
                                 m->choice.promised.round, m->choice.promised.leader);
@@ -94,6 +96,8 @@ bool state_read_voters(const char *word, const char *value, struct voters_memory
 
     if (strcmp(word, "record") == 0)
         return sscanf(value, "%" SCNu64 " %" SCNu64, &m->record.number, &m->list) == 2;
+    if (strcmp(word, "history") == 0)
+        return sscanf(value, "%" SCNu64, &m->history) == 1;
     if (strcmp(word, "promised") == 0)
         return sscanf(value, "%" SCNu64 " %" SCNu64, &c->promised.round, &c->promised.leader) == 2;
     if (strcmp(word, "accepted") == 0)

@@ -2,6 +2,7 @@
  *
  *   record 3 HASH              the present record of voters
  *   voter now ID ADDRESS       one of its voters: in the new set, the old one (`old`), or both
+ *   history NUMBER             see cluster/voters/history_id.h
  *   promised ROUND LEADER      a ballot for the next record, see paxos.h
  *   accepted ROUND LEADER
  *   next 4                     the record that was accepted, followed by its voters
@@ -15,7 +16,7 @@
 
 enum {
     STATE_VOTERS_BYTES =
-        256 + 2 * VOTERS_MAX * (NODE_ID_TEXT + ADDRESS_TEXT_MAX + 16) + VOTER_SET_MAX * (NODE_ID_TEXT + 40)
+        320 + 2 * VOTERS_MAX * (NODE_ID_TEXT + ADDRESS_TEXT_MAX + 16) + VOTER_SET_MAX * (NODE_ID_TEXT + 40)
 };
 /* Returns the number of bytes. */
 size_t state_print_voters(const struct voters_memory *, char text[STATE_VOTERS_BYTES]);

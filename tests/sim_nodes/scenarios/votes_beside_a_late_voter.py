@@ -1,5 +1,5 @@
-"""Node 2 cannot write the first record, and restarts without it. So it forms a quorum with a substitute, and the files of the
-others must not confirm any keys."""
+"""Node 2 cannot write the first record, and restarts without it. It must not form a quorum with a substitute, because the
+files of the others could confirm outdated keys later."""
 import pathlib
 
 import disk
@@ -26,7 +26,7 @@ def play(s):
         s.nodes.kill(1)
         s.start(2)
         with keys.substituted():
-            assert keys.is_overwritten
+            assert not keys.is_overwritten
             s.nodes.kill(2)
             s.start(1)
-    assert "old" not in keys.values()
+    assert keys.values() <= {"old", None}

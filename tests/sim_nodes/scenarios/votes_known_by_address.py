@@ -11,7 +11,7 @@ def play(s):
         s.start(k, {} if k == 2 else {"cluster-config-file": "state.%d" % k})
     s.until_voting()
     keys = substitutes.Keys(s, 3)
-    with keys.substituted():
+    with keys.substituted(meets_all=True):
         assert keys.is_overwritten
         s.nodes.kill(2)
         s.start(1)

@@ -12,7 +12,7 @@ metadata:
 spec:
   serviceName: {{ $name }}-nodes
   replicas: {{ .Values.replicas }}
-  # Start all nodes at once, because none serves keys until most of the seeds run.
+  # Start all nodes at once, because none serves keys until the seeds run.
   podManagementPolicy: Parallel
   selector:
     matchLabels: {{- include "corral.selector" . | nindent 6 }}

@@ -15,13 +15,17 @@ class Keys:
         sleep(1)
 
     @contextlib.contextmanager
-    def substituted(self):
+    def substituted(self, meets_all=False):
         """Node K is cut off while the substitute tries to overwrite its keys. Yields while K is still cut off. Node 1 is then
-        down, and has its old files again."""
+        down, and has its old files again. With `meets_all`, the cut begins only when the substitute votes."""
         s = self.s
         s.nodes.kill(1)
-        with s.cut([self.k]):
+        with contextlib.ExitStack() as cut:
             with s.nodes.unmounted(1):
+                if meets_all:
+                    s.start(1)
+                    s.until_voting()
+                cut.enter_context(s.cut([self.k]))
                 s.start(1)
                 limit, others = now() + LONGEST_WAIT, set(s.nodes.running()) - {self.k}
                 s.until(lambda: now() > limit or s.agree(*others), 2 * LONGEST_WAIT, look=0.5)

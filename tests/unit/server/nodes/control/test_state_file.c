@@ -103,7 +103,7 @@ static void a_voter_remembers_what_it_has_promised(void **state)
     assert_int_equal(state_read(path, &after, err, sizeof err), STATE_READ);
     assert_memory_equal(&after.voters, &before.voters, sizeof after.voters);
     before.voters.record = joint();
-    before.voters.seeds.list = UINT64_MAX;
+    before.voters.seeds.list = before.voters.history = UINT64_MAX;
     before.voters.seeds.voter[VOTER_SET_MAX - 1] = before.voters.record.voter[1].id;
     before.voters.choice.accepted = before.voters.choice.promised;
     before.voters.choice.next = voters_final(&before.voters.record);
