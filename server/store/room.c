@@ -169,6 +169,8 @@ void shard_give_slack(struct shard *s)
 {
     enum { SLACK_MAX = 6 };
 
+    if (s->keep.moves) /* these dead bytes come only once, so no items are evicted for a larger reserve */
+        return;
     s->calm = 0;
     if (s->slack < SLACK_MAX)
         s->slack++;
@@ -199,6 +201,8 @@ static bool find_victim(struct shard *s, struct found *f)
 
         if (id != EVICT_NOBODY) {
             CHECK(shard_slot_of_id(s, id, f) != 0);
+            if (__builtin_expect(s->keep.moves, 0) && keep_spare(s, f))
+                continue;
             if ((s->own_keys == NULL || !own_writes_spare(s, f)) &&
                 (!spares_claimed || !own_writes_spare_claimed(s, f)))
                 return true;

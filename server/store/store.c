@@ -611,7 +611,7 @@ static bool maintain_shard(struct shard *s, instant now)
     bool surplus = shard_evict_surplus(s, EVICTIONS);
     more |= surplus;
     if (s->weight <= s->capacity && s->log.in_use > s->log_target)
-        more |= compact_slice(s, RUN_MAX, COPIED) || shard_evict_one(s);
+        more |= compact_slice(s, RUN_MAX, COPIED) || (!s->keep.moves && shard_evict_one(s));
     else if (is_half_empty(s))
         more |= compact_slice(s, RUN_HALF_EMPTY, COPIED);
     segment_hand_back(&s->log);

@@ -31,6 +31,6 @@ play()
     play writers_first
 }
 
-@test "CONFIG SET keep needs little memory to move the items of a full node" {
+@test "CONFIG SET keep needs little memory to move the items of a full node, and evicts none of them" {
     play keep
 }

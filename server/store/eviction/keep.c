@@ -360,6 +360,8 @@ void keep_weighs_nothing(struct shard *s)
 
 /* ---- moving items after the rules have changed ---- */
 
+enum { RUN_MAX = 64 /* compaction copies at most so many segments to free one */ };
+
 static bool is_misplaced(const struct sweep *w, slot_id id, const uint8_t *item,
                          const struct item_shape *shape)
 {
@@ -384,6 +386,7 @@ bool keep_move(struct shard *s, const struct found *f)
         s->keep.failed = true;
         return false;
     }
+    s->keep.unpaid += (uint64_t)f->shape.size * RUN_MAX;
     if (!was_kept) /* no request has overdrawn for it */
         overdraft_keep_existing(s->keep.total, weight);
     return true;
@@ -408,15 +411,18 @@ static void move(struct shard *s, const struct found *f)
 }
 
 /* Each item that moves leaves dead bytes, and these are all over the log. So the move waits for compaction
- * when the log has grown by a few megabytes. With less leeway, compaction would copy much more. Returns false
- * if the move may go on. */
+ * when the log has grown by a few megabytes. With less leeway, compaction would copy much more. It waits only
+ * for its own part of that work, because writers may keep the log full. Returns false if it may go on. */
 static bool compacts_first(struct shard *s)
 {
-    enum { LEEWAY_BYTES = 4 << 20, LEEWAY_PART = 64, RUN_MAX = 64, COPIED = 64 * 1024 };
-    uint32_t leeway =
-        LEEWAY_BYTES / s->store->shards_len / s->log.segment_bytes + s->log_target / LEEWAY_PART;
+    enum { LEEWAY_BYTES = 4 << 20, COPIED = 64 * 1024 };
+    uint32_t leeway = LEEWAY_BYTES / s->store->shards_len / s->log.segment_bytes + s->log_target / RUN_MAX;
 
-    return s->log.in_use > s->log_target + leeway && compact_slice(s, RUN_MAX, COPIED);
+    if (s->keep.unpaid < COPIED || s->log.in_use <= s->log_target + leeway ||
+        !compact_slice(s, RUN_MAX, COPIED))
+        return false;
+    s->keep.unpaid -= COPIED;
+    return true;
 }
 
 bool keep_move_some(struct shard *s, uint32_t items, keep_moved *moved, void *arg)
@@ -434,8 +440,14 @@ bool keep_move_some(struct shard *s, uint32_t items, keep_moved *moved, void *ar
     if (!goes_on) {
         s->keep.moves = s->keep.failed;
         s->keep.failed = false;
+        s->keep.unpaid = 0;
     }
     return goes_on;
+}
+
+bool keep_spare(struct shard *s, const struct found *victim)
+{
+    return !atomic_load(&s->keep.total->is_watched) && keep_move(s, victim);
 }
 
 bool keep_step(struct shard *s, uint32_t items)

@@ -25,6 +25,7 @@ struct shard_keep {
     bool moves;                           /* items may be in the wrong queue */
     bool failed;                          /* there was no memory to move one, so all are looked at again */
     uint32_t position;              /* in the order of a scan: the items before it are in the right queue */
+    uint64_t unpaid;                /* bytes that compaction may have to copy because of the moves so far */
     const struct keep_mover *mover; /* during keep_move_some() */
     _Atomic uint64_t edited;        /* the hash of the key whose edit is watched, see keep_watch.h. 0: none */
 };
@@ -95,6 +96,9 @@ void keep_counts(struct shard *s, uint32_t ref, int more);
 void keep_weighs_nothing(struct shard *s); /* the shard was emptied */
 /* Moves the item to the right queue. Returns false if it stays where it is. */
 bool keep_move(struct shard *s, const struct found *f);
+/* Call it while items move. If the policy's victim has become a kept key, moves it now and returns true. With
+ * a watcher, only its walk may move items. */
+bool keep_spare(struct shard *s, const struct found *victim);
 /* Moves some items, and calls `moved` for each one. Returns true if there are more that can move now. */
 typedef void keep_moved(void *arg, struct shard *s, const struct found *f, bool was_kept);
 bool keep_move_some(struct shard *s, uint32_t items, keep_moved *moved, void *arg);

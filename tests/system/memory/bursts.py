@@ -144,8 +144,11 @@ def keep():
     with Corral("--maxmemory", "64mb", "--threads", 1, "--pack", "no", "--keep-memory", "90%") as node:
         fill(node)
         before = number(node, "used_memory")
-        node.ask("CONFIG", "SET", "keep", "0.0* 0.1* 0.2* 0.3* 0.4*")
-        until("half of the keys are kept", lambda: number(node, "kept_keys") > node.ask("DBSIZE") * 0.48)
+        with Client(node.port) as client:
+            _, kept = client.transaction(("CONFIG", "SET", "keep", "0.0* 0.1* 0.2* 0.3* 0.4*"), ("KEYS", "0.[0-4]*"))
+            load(node)
+            until("all these keys are kept", lambda: number(node, "kept_keys") == len(client("KEYS", "0.[0-4]*")))
+        assert number(node, "kept_keys") == len(kept)
         check_peak(node, limit_mb=(before >> 20) + 10)
 
 
