@@ -564,6 +564,7 @@ static void reply_result(struct interpreter *i, struct exec *x)
 {
     size_t mark = out_mark(x->out);
 
+    out_clear(&i->reply, TOLD_BYTES); /* a long result may need this memory */
     lua_settop(i->thread, 1);
     if (!lua_istable(i->thread, 1)) { /* such a reply needs no memory in Lua */
         value_reply(i->thread, x, i->run.resp);
