@@ -231,6 +231,9 @@ void backpressure_account(struct conn *c, size_t bytes)
     struct backpressure *b = &c->worker->backpressure;
     struct backpressure_client *p = &c->backpressure;
 
+    /* Values of the store are not copied. But thousands of such connections need much memory, too. */
+    if (bytes < HOLDER_BYTES && out_pending(&c->pending) >= HOLDER_BYTES)
+        bytes = HOLDER_BYTES;
     if (bytes < HOLDER_BYTES || conn_is_spared(c))
         bytes = 0;
     if (p->admitted_ms != 0 && !awaits_answers(c)) {
