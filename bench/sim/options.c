@@ -7,6 +7,7 @@
 #include "bench/sim/trial.h"
 #include "server/base/escape.h"
 #include "server/base/nearest.h"
+#include "server/options/options_table.h"
 
 #include <ctype.h>
 #include <limits.h>
@@ -258,30 +259,30 @@ static bool parse_workloads(struct sim_options *o, const char *text)
     return true;
 }
 
-/* Converts "64mb" to bytes. A number without a unit, like "1000", stays unchanged. */
+/* Converts "64mb" to bytes. A number without a unit, like "1000", stays unchanged. The units are those of a
+ * node, so 1g is less than 1gb. Unlike there, the number may have decimals. */
 static bool parse_amount(const char *text, size_t len, uint64_t *amount)
 {
-    static const struct {
-        const char *name;
-        uint64_t factor;
-    } units[] = {{"", 1},          {"b", 1},         {"k", 1 << 10},  {"kb", 1 << 10},
-                 {"m", 1 << 20},   {"mb", 1 << 20},  {"g", 1 << 30},  {"gb", 1 << 30},
-                 {"kib", 1 << 10}, {"mib", 1 << 20}, {"gib", 1 << 30}};
-    char *unit, copy[32];
+    char *unit, copy[32], one[sizeof(copy) + 1];
+    uint64_t factor;
     double value;
 
     snprintf(copy, sizeof(copy), "%.*s", len < sizeof(copy) ? (int)len : 0, text);
-    for (char *c = copy; *c != '\0'; c++)
-        *c = (char)tolower((unsigned char)*c);
     value = strtod(copy, &unit);
-    if (unit == copy || !(value > 0) || value > 1e18)
+    snprintf(one, sizeof(one), "1%s", unit);
+    if (!(value > 0) || unit[0] == '.' || !option_parse_size(one, &factor) || value * (double)factor > 1e18)
         return false;
-    for (unsigned i = 0; i < sizeof(units) / sizeof(units[0]); i++)
-        if (strcmp(unit, units[i].name) == 0) {
-            *amount = (uint64_t)(value * (double)units[i].factor);
-            return *amount > 0;
-        }
-    return false;
+    *amount = (uint64_t)(value * (double)factor);
+    return *amount > 0;
+}
+
+/* Returns the share that a text like "2.5%" stands for, or 0 if it is no number. */
+static double parse_percentage(const char *text, size_t len)
+{
+    char *end;
+    double percent = strtod(text, &end);
+
+    return end + strspn(end, " ") == text + len - 1 ? percent / 100 : 0;
 }
 
 static bool parse_sizes(struct sim_options *o, const char *text)
@@ -300,7 +301,7 @@ static bool parse_sizes(struct sim_options *o, const char *text)
             return complain("--sizes", text, "too many");
         *size = (struct size_asked){0};
         if (len > 1 && at[len - 1] == '%')
-            size->share = strtod(at, NULL) / 100;
+            size->share = parse_percentage(at, len);
         else if (!parse_amount(at, len, &size->amount))
             return complain("--sizes", text, "a size is written like 1%, 1000 or 64mb; or write only curve");
         if (size->amount == 0 && !(size->share > 0 && size->share <= 100))
@@ -324,7 +325,7 @@ static bool parse_number(const char *option, const char *text, double low, doubl
 
 static bool parse_maxmemory(struct sim_options *o, const char *text)
 {
-    const uint64_t least = 10 << 20;
+    const uint64_t least = 10000000; /* so that 10m is allowed, too */
 
     o->size_count = 0;
     for (const char *at = text;; at++) {

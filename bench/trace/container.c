@@ -27,12 +27,13 @@ bool container_begins(const char *head, size_t len)
 
 #include <archive.h>
 #include <archive_entry.h>
+#include <locale.h>
 #include <stdlib.h>
 
 /* clang-format off */
 #define ARCHIVE_FUNCTIONS(F) \
     F(entry_filetype) F(entry_pathname) F(error_string) F(format) F(read_data) F(read_free) F(read_new) \
-    F(read_next_header) F(read_open) F(read_support_filter_bzip2) F(read_support_filter_gzip) \
+    F(read_next_header) F(read_open) F(read_support_filter_bzip2) \
     F(read_support_filter_lz4) F(read_support_filter_xz) F(read_support_filter_zstd) \
     F(read_support_format_empty) F(read_support_format_raw) F(read_support_format_tar) \
     F(read_support_format_zip_streamable)
@@ -43,7 +44,8 @@ static struct {
 #undef FUNCTION
 } lib;
 
-/* The data passes through three stages. Each reads from the one before it. */
+/* The data passes through three stages. Each reads from the one before it. None of them unpacks gzip, because
+ * libarchive does not check its checksum. An unpacker does this behind the last stage. */
 enum { DECOMPRESS, SPLIT, DECOMPRESS_MEMBER, STAGES };
 
 struct stage {
@@ -57,6 +59,10 @@ struct container {
     struct unpacker *file;
     struct stage stages[STAGES];
     const char *member;
+    struct unpacker *content; /* of the member */
+    bool has_first;
+    char first; /* its first byte, which was read to see that it is not empty */
+    locale_t utf8;
 };
 
 static const char *missing(void)
@@ -121,7 +127,6 @@ static bool begin_decompressing(struct stage *s)
     if ((s->archive = lib.read_new()) == NULL)
         return fail(s);
     lib.read_support_filter_bzip2(s->archive);
-    lib.read_support_filter_gzip(s->archive);
     lib.read_support_filter_lz4(s->archive);
     lib.read_support_filter_xz(s->archive);
     lib.read_support_filter_zstd(s->archive);
@@ -158,6 +163,7 @@ struct container *container_open(struct unpacker *file, const char *head, size_t
         return NULL;
     }
     c->file = file;
+    c->utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
     for (unsigned i = 0; i < STAGES; i++)
         c->stages[i].container = c;
     memcpy(c->stages[DECOMPRESS].input, head, len);
@@ -172,31 +178,66 @@ struct container *container_open(struct unpacker *file, const char *head, size_t
 
 void container_close(struct container **cp)
 {
-    for (unsigned i = STAGES; *cp != NULL && i-- > 0;)
-        lib.read_free((*cp)->stages[i].archive);
-    free(*cp);
+    struct container *c = *cp;
+
+    if (c == NULL)
+        return;
+    unpack_close(&c->content);
+    for (unsigned i = STAGES; i-- > 0;)
+        lib.read_free(c->stages[i].archive);
+    if (c->utf8 != (locale_t)0)
+        freelocale(c->utf8);
+    free(c);
     *cp = NULL;
+}
+
+/* libarchive converts names to the character set of the locale, and drops those that do not fit into it. */
+static int next_entry(struct container *c, struct archive_entry **entry, const char **name)
+{
+    locale_t before = uselocale(c->utf8);
+    int status = lib.read_next_header(c->stages[SPLIT].archive, entry);
+
+    *name = status == ARCHIVE_OK || status == ARCHIVE_WARN ? lib.entry_pathname(*entry) : NULL;
+    uselocale(before);
+    return status;
+}
+
+static size_t read_last_stage(void *stage, char *to, size_t room)
+{
+    return stage_read(stage, to, room);
+}
+
+/* Returns false after an error, and if the member is empty. */
+static bool begin_member(struct container *c)
+{
+    struct stage *last = &c->stages[DECOMPRESS_MEMBER];
+
+    unpack_close(&c->content);
+    c->has_first = begin_decompressing(last) &&
+                   (c->content = unpack_open_member(c->file, c->member, read_last_stage, last)) != NULL &&
+                   unpack_read(c->content, &c->first, 1) == 1;
+    return c->has_first;
 }
 
 bool container_next(struct container *c)
 {
     struct stage *split = &c->stages[SPLIT];
     struct archive_entry *entry;
+    const char *name;
     int status;
 
-    while (!unpack_failed(c->file) &&
-           (status = lib.read_next_header(split->archive, &entry)) != ARCHIVE_EOF) {
-        const char *name;
-
+    while (!unpack_failed(c->file) && (status = next_entry(c, &entry, &name)) != ARCHIVE_EOF) {
         if (status != ARCHIVE_OK && status != ARCHIVE_WARN) /* a warning is about the name or the owner */
             return fail(split);
-        name = lib.entry_pathname(entry) != NULL ? lib.entry_pathname(entry) : "?";
+        if (name == NULL) { /* so it is unknown whether this is a trace */
+            unpack_fail(c->file, "has a file whose name cannot be read: unpack the archive first");
+            return false;
+        }
         c->member = lib.format(split->archive) == ARCHIVE_FORMAT_RAW ? NULL : name;
         if (file_has_extension(name, ".xml") || file_has_extension(name, ".rels") ||
             strcmp(name, "mimetype") == 0)
             unpack_fail(c->file, "is a workbook, or contains XML: save the trace as CSV");
-        else if (lib.entry_filetype(entry) == AE_IFREG && file_may_be_trace(name) &&
-                 begin_decompressing(&c->stages[DECOMPRESS_MEMBER]))
+        else if (lib.entry_filetype(entry) == AE_IFREG && file_may_be_trace(name) && begin_member(c))
             return true;
     }
     while (stage_read(&c->stages[DECOMPRESS], split->input, sizeof(split->input)) > 0)
@@ -206,7 +247,13 @@ bool container_next(struct container *c)
 
 size_t container_read(struct container *c, char *to, size_t room)
 {
-    return stage_read(&c->stages[DECOMPRESS_MEMBER], to, room);
+    size_t held = c->has_first && room > 0;
+
+    if (held > 0) {
+        to[0] = c->first;
+        c->has_first = false;
+    }
+    return held + unpack_read(c->content, to + held, room - held);
 }
 
 const char *container_member(const struct container *c)

@@ -44,9 +44,15 @@ bool file_may_be_trace(const char *path)
                                          "desktop.ini",
                                          "thumbs.db",
                                          "*:zone.identifier"};
+    /* Archives of a working directory have them, with copies of the traces. */
+    static const char *const folders[] = {".git/", ".hg/", ".svn/", ".ipynb_checkpoints/"};
 
-    if (fnmatch(".git/*", path, 0) == 0 || strstr(path, "/.git/") != NULL) /* the archive of a checkout */
-        return false;
+    for (size_t i = 0; i < sizeof(folders) / sizeof(folders[0]); i++) {
+        const char *at = strstr(path, folders[i]);
+
+        if (at != NULL && (at == path || at[-1] == '/'))
+            return false;
+    }
     for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
         if (fnmatch(others[i], basename(path), FNM_CASEFOLD) == 0)
             return false;

@@ -29,6 +29,11 @@ enum packing { PLAIN, GZIP, ZSTD };
 struct unpacker {
     const char *path;
     int fd;
+    /* Only for a member of an archive, which has no `fd`. `member` is NULL if it has no name. */
+    struct unpacker *outer;
+    const char *member;
+    unpack_source *source;
+    void *source_arg;
     enum packing packing;
     bool raw_ended, ended, failed;
     uint64_t raw_total, file_size; /* file_size is 0 if it is unknown */
@@ -46,9 +51,12 @@ struct unpacker {
 
 void unpack_fail(struct unpacker *u, const char *what)
 {
-    if (!u->failed)
-        fprintf(stderr, "%s: %s: %s\n", program_invocation_short_name, LOG_STRING(u->path), what);
-    u->failed = u->ended = true;
+    struct unpacker *file = u->outer != NULL ? u->outer : u;
+
+    if (!file->failed)
+        fprintf(stderr, "%s: %s%s%s: %s\n", program_invocation_short_name, LOG_STRING(file->path),
+                u->member != NULL ? "/" : "", u->member != NULL ? LOG_STRING(u->member) : "", what);
+    u->failed = u->ended = file->failed = file->ended = true;
 }
 
 /* Fills `raw`. The remaining bytes move to its beginning. */
@@ -57,7 +65,9 @@ static void read_raw(struct unpacker *u)
     memmove(u->raw, u->raw + u->raw_at, u->raw_held);
     u->raw_at = 0;
     while (!u->raw_ended && u->raw_held < RAW_SIZE) {
-        ssize_t n = read(u->fd, u->raw + u->raw_held, RAW_SIZE - u->raw_held);
+        char *to = u->raw + u->raw_held;
+        size_t room = RAW_SIZE - u->raw_held;
+        ssize_t n = u->source != NULL ? (ssize_t)u->source(u->source_arg, to, room) : read(u->fd, to, room);
 
         if (n < 0 && errno == EINTR)
             continue;
@@ -163,6 +173,8 @@ size_t unpack_read(struct unpacker *u, char *to, size_t room)
     while (!u->ended && held < room) {
         size_t got;
 
+        if (u->source != NULL && u->packing == PLAIN && u->raw_held == 0 && !u->raw_ended) /* saves a copy */
+            return held + u->source(u->source_arg, to + held, room - held);
         if (u->raw_held == 0 || u->raw_at > RAW_SIZE / 2)
             read_raw(u);
         got = unpack_some(u, to + held, room - held);
@@ -247,6 +259,25 @@ struct unpacker *unpack_open(const char *path)
         u->file_size = (uint64_t)st.st_size;
     if (u->failed || u->raw == NULL || !start_unpacking(u))
         unpack_close(&u);
+    return u;
+}
+
+struct unpacker *unpack_open_member(struct unpacker *outer, const char *name, unpack_source *source,
+                                    void *arg)
+{
+    struct unpacker *u = malloc(sizeof(*u));
+
+    if (u != NULL)
+        *u = (struct unpacker){.fd = -1,
+                               .outer = outer,
+                               .member = name,
+                               .source = source,
+                               .source_arg = arg,
+                               .raw = malloc(RAW_SIZE)};
+    if (u == NULL || u->raw == NULL || !start_unpacking(u)) {
+        unpack_fail(outer, "not enough memory"); /* prints nothing if there was another error */
+        unpack_close(&u);
+    }
     return u;
 }
 

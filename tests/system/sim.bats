@@ -675,8 +675,17 @@ END
     grep -qx ' 6 2 ' text
 }
 
+@test "the units of sizes mean the same as for a node" {
+    for pair in 1k=1000 1kb=1024 1.5K=1500 2m=2000000 2MiB=2097152 1g=1000000000 1gb=1073741824 1e3=1000; do
+        sim keys --sizes "${pair%=*}" --policies lru --out out >table
+        grep -q "^lru,${pair#*=}," out/report.csv
+    done
+    sim keys --maxmemory 100m --policies lru --out out >table
+    grep -q '"maxmemory": *100000000\b' out/report.json
+}
+
 @test "wrong options are refused" {
-    for bad in "--policies mru" "--sizes 0%" "--sizes 5xb" "--by weight" "--sample 2" "--threads 0" "--frob 1" \
+    for bad in "--policies mru" "--sizes 5x%" "--sizes 0%" "--sizes 5xb" "--by weight" "--sample 2" "--threads 0" "--frob 1" \
         "--columns time,size" "--format pdf"; do
         run sim keys $bad
         [ "$status" -eq 2 ]

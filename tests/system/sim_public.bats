@@ -64,6 +64,34 @@ rows() { awk -v header="${2:-}" "NR == 1 && header { print header } { print $1 }
     refuses book.xlsx 'is a workbook'
 }
 
+@test "the files of an archive are chosen by their names, also with accents, and their checksums count" {
+    python3 - <<'END'
+import gzip, io, tarfile, zipfile
+keys = open("keys", "rb").read()
+with zipfile.ZipFile("accent.zip", "w") as archive:
+    archive.writestr("M\u00e4rz/README.md", "Our traffic\n")
+    archive.writestr("M\u00e4rz/.ipynb_checkpoints/keys", keys)
+    archive.writestr("M\u00e4rz/keys", keys)
+open("nameless.zip", "wb").write(open("accent.zip", "rb").read().replace(b"\xc3\xa4rz/README", b"\xc3\xffrz/README"))
+whole = gzip.compress(keys, 0)
+for name, content in dict(whole=whole, damaged=whole[:99] + b"x" + whole[100:], short=whole[:-8]).items():
+    with tarfile.open(name + ".tar", "w") as tar, zipfile.ZipFile(name + ".zip", "w") as archive:
+        for member, data in ("empty.gz", gzip.compress(b"")), ("keys.gz", content):
+            info = tarfile.TarInfo(member)
+            info.size = len(data)
+            tar.addfile(info, io.BytesIO(data))
+            archive.writestr(member, data)
+END
+    [[ $(sim whole.tar 2>&1) != *libarchive* ]] || needs libarchive
+    LC_ALL=C reads accent.zip
+    refuses nameless.zip 'a file whose name cannot be read'
+    for type in tar zip; do
+        reads whole.$type
+        refuses damaged.$type "damaged.$type/keys.gz: the gzip data is damaged"
+        refuses short.$type 'ends too early'
+    done
+}
+
 @test "a Git LFS pointer, and binary data that begins like UTF-16, are not taken for keys" {
     printf '%s\n' 'version https://git-lfs.github.com/spec/v1' 'oid sha256:4d7a' 'size 12345' >trace
     refuses trace 'git lfs pull'
