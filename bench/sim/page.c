@@ -193,7 +193,8 @@ static void write_facts(FILE *f, const struct sim_report *r)
             t->format);
     if (t->has_sizes)
         fprintf(f, "; all keys together %s", bytes_text(t->footprint, text));
-    fprintf(f, ". %s", t->key_text);
+    fputs(". ", f);
+    page_write_escaped(f, t->reading);
     if (t->size_text[0] != '\0')
         fprintf(f, " %s", t->size_text);
     if (r->trace->sample < 1)

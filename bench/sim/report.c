@@ -97,8 +97,8 @@ void report_describe_trace(const struct sim_report *r)
     if (t->passed_over > 0)
         printf(", %llu rows without a value passed over", (unsigned long long)t->passed_over);
     printf("\n");
-    if (t->key_text[0] != '\0')
-        printf("%s\n", t->key_text);
+    if (t->reading[0] != '\0')
+        printf("%s\n", t->reading);
     if (t->size_text[0] != '\0')
         printf("%s\n", t->size_text);
     if (r->run.packed < 1)

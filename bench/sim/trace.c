@@ -305,7 +305,8 @@ static bool has_plausible_keys(const struct sim_trace *t, const struct reader *r
             strcmp(reader_format(r), "keys") == 0
                 ? "a line is probably more than a key: say which column it is, as in --columns -,key, or "
                   "confirm it with --format keys"
-                : "`id` probably identifies the request: name the right column or member `key`");
+                : "`id` probably identifies the request: name the right column or member, as in --columns "
+                  "key=product");
     return false;
 }
 
@@ -339,8 +340,8 @@ static bool read_one(struct loading *l, const char *path, bool first)
     l->no_sizes |= ok && !reader_has_sizes(r);
     l->may_have_sizes |= reader_may_have_sizes(r);
     l->has_urls |= reader_has_urls(r);
-    if (first)
-        reader_describe_key(r, l->trace.key_text, sizeof(l->trace.key_text));
+    if (ok)
+        reader_describe(r, l->trace.reading);
     l->trace.passed_over += reader_passed_over(r);
     note_facts(&l->trace, reader_facts(r));
     reader_close(&r);
@@ -624,6 +625,7 @@ struct sim_trace *sim_trace_read(char *const *paths, unsigned count, const struc
 
     if (l == NULL)
         return NULL;
+    l->read.has_other_files = count > 1;
     for (unsigned i = 0; ok && i < count; i++)
         ok = read_one(l, paths[i], i == 0);
     return end_loading(l, ok, paths[0]);

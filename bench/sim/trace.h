@@ -79,7 +79,7 @@ struct sim_trace {
     uint32_t *next;
     uint64_t footprint;              /* the sum of the largest size of each key; `unique` without sizes */
     char format[64];                 /* the detected format */
-    char key_text[KEY_TEXT_MAX];     /* see reader_describe_key() */
+    char reading[READING_TEXT_MAX];  /* see reader_describe() */
     char size_text[160];             /* says which sizes are missing, or is empty */
     const struct workload *workload; /* NULL unless the trace is synthetic */
     uint64_t seed;

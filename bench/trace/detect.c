@@ -4,22 +4,25 @@
  * 1. The options --format and --columns always apply.
  * 2. Otherwise, a line that names the columns decides, also if it is below a title or behind a #.
  * 3. Otherwise, the first line decides, unless the lines below it agree on another format.
- * 4. The result shows each guess. If the data speaks against a guess, the file is refused. */
+ * 4. The result shows each guess. If the data speaks against a guess, the file is refused.
+ * 5. So is a file whose named columns have two plausible readings, see ambiguity.c. */
 #include "bench/trace/container.h"
 #include "bench/trace/check_guess.h"
+#include "bench/trace/choose.h"
+#include "bench/trace/ambiguity.h"
 #include "bench/trace/file_name.h"
 #include "bench/trace/glance.h"
+#include "bench/trace/heading.h"
 #include "bench/trace/json.h"
 #include "bench/trace/key_width.h"
 #include "bench/trace/members.h"
 #include "bench/trace/published.h"
 #include "bench/trace/server_log.h"
+#include "bench/trace/take.h"
 #include "bench/trace/weblog.h"
 #include "bench/trace/wrapped.h"
-#include "server/base/escape.h"
 
 #include <ctype.h>
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -50,18 +53,18 @@ static const struct {
       [WEBLOG_QUERY] = COLUMN_QUERY}},
 };
 
-/* If the bytes are damaged, an error was already printed, and the format cannot be detected. */
 static bool refuse(const struct reader *r, const char *what)
 {
-    if (!input_failed(r->in))
-        fprintf(stderr, "%s: %s: %s\n", program_invocation_short_name, LOG_STRING(r->path), what);
-    return false;
+    return reader_refuse(r, "%s", what);
 }
 
 /* ---- logs ---- */
 
-static const char no_json_key[] = "has JSON lines without a member 'key' or 'url': take the keys out, for "
-                                  "example with jq -r .name";
+static const char no_json_key[] =
+    "has JSON lines without a member 'key' or 'url': say which member is the key, as "
+    "in --columns key=name";
+static const char json_by_names[] = "has JSON lines, whose members --columns takes by name, as in --columns "
+                                    "key=name,size=length";
 
 /* Keys can begin with a brace, too, for example {user:1}:cart in a cluster. So the whole line must be an
  * object, unless it is too long for a glance. */
@@ -135,7 +138,7 @@ static void detect_log(struct reader *r, const struct glance *g)
         requests += is_weblog(g->lines[i].text, g->lines[i].len);
         objects += is_json(g, i);
     }
-    if (requests > g->count / 4 || is_weblog_further_on(r))
+    if (r->options.named_count == 0 && (requests > g->count / 4 || is_weblog_further_on(r)))
         r->format = FORMAT_WEBLOG;
     else if (objects > g->count / 4 && members_find(r))
         r->format = FORMAT_JSON;
@@ -324,7 +327,8 @@ static bool detect_rows(struct reader *r, const struct glance *g)
         return refuse(r, no_json_key);
     if (r->format == FORMAT_TABLE)
         return refuse(r, "a table whose first line names no column 'key': say which is which, as in "
-                         "--columns time,key,-,size. Several columns can be the key: --columns key,key");
+                         "--columns time,key,-,size, or by name, as in --columns key=product. Several "
+                         "columns can be the key: --columns key,key");
     if (r->format == FORMAT_KEYS && is_time_and_key(g))
         return refuse(r, "has two words a line, and the first may be a time: say --columns time,key, or "
                          "--format keys if both together are the key");
@@ -534,21 +538,41 @@ static void detect_given(struct reader *r, const struct glance *g)
         r->line = named.line;
         r->header = named.header;
         r->header_len = named.header_len;
-        r->time_unit = r->time_unit > 0 ? r->time_unit : named.time_unit;
-        r->ttl_unit = r->ttl_unit > 0 ? r->ttl_unit : named.ttl_unit;
-        r->size_unit = r->size_unit > 0 ? r->size_unit : named.size_unit;
+        for (unsigned i = 0; i < r->column_count && i < r->heading->count; i++)
+            if (r->heading->labels[i].name.column == r->columns[i])
+                choose_unit(r, &r->heading->labels[i].name);
+        r->heading->count = 0;
     } else if (glance_next_row(g, 0) < g->count) {
         pass_heading(r, g);
     }
 }
 
+/* Checks the columns that were chosen by their names against the first rows. */
+static bool settle_columns(struct reader *r)
+{
+    struct excerpt *e = excerpt_take(r);
+    bool ok;
+
+    if (e == NULL)
+        return refuse(r, "not enough memory");
+    choose_by_values(r, e);
+    ok = (r->format == FORMAT_JSON || heading_has_named(r)) && ambiguity_check_columns(r, e);
+    free(e);
+    for (unsigned i = 0; i < r->column_count; i++)
+        if (r->columns[i] != COLUMN_NONE)
+            choose_unit(r, &r->heading->labels[i].name);
+    if (r->format == FORMAT_JSON)
+        members_arrange(r);
+    return ok;
+}
+
 static bool detect_text(struct reader *r, struct glance *g)
 {
-    bool is_table;
+    bool is_table, has_names = r->options.named_count > 0;
     unsigned first;
 
     glance_take(r, g);
-    if (r->format == FORMAT_DETECT && r->column_count == 0)
+    if (r->format == FORMAT_DETECT && r->column_count == 0 && !has_names)
         r->format = server_log_detect(g);
     if (r->format == FORMAT_RECORDING || r->format == FORMAT_MONITOR || r->format == FORMAT_WATCH)
         return server_log_open(r, g) || refuse(r, "not enough memory");
@@ -557,20 +581,27 @@ static bool detect_text(struct reader *r, struct glance *g)
     if (r->format == FORMAT_WEBLOG && has_other_fields(g))
         return refuse(r, "does not begin with the default fields of CloudFront: say which is which, as in "
                          "--columns -,-,-,size,-,-,key,key");
+    if (r->options.column_count > 0 &&
+        (r->format == FORMAT_JSON || (r->format == FORMAT_DETECT && g->count > 0 && is_json(g, 0))))
+        return refuse(r, json_by_names);
     if (r->format == FORMAT_JSON)
-        return r->column_count > 0 || members_find(r) || refuse(r, no_json_key);
+        return r->column_count > 0 || members_find(r) ? settle_columns(r) : refuse(r, no_json_key);
     is_table = r->format == FORMAT_DETECT || r->format == FORMAT_TABLE || r->format == FORMAT_TWITTER;
     take_separator_line(r, g);
     if (is_table && r->column_count > 0) {
         detect_given(r, g);
         return true;
     }
-    if (is_table && r->options.op_count == 0 && published_find(r, g))
+    if (is_table && r->options.op_count == 0 && !has_names && published_find(r, g))
         return true;
     if (is_table && header_find(r, g)) {
         r->format = FORMAT_TABLE;
-        return true;
+        return settle_columns(r);
     }
+    if (has_names)
+        return refuse(r,
+                      "has no key in the columns or members that it names: say which it is, as in --columns "
+                      "key=name, or list the columns, as in --columns time,key,-,size");
     first = glance_next_row(g, 0);
     if (is_table && first < g->count)
         return detect_rows(r, g);

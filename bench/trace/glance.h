@@ -34,8 +34,5 @@ void glance_pass(struct reader *, const struct glance *, unsigned i);
 /* header.c: finds the line with the names of the columns. If there is one, sets the columns of the reader,
  * skips the line and returns true. */
 bool header_find(struct reader *, const struct glance *);
-/* Sets the columns of the reader by their names. If several columns have the same meaning, only the one with
- * the most common name is used. Returns false if none is a key. */
-bool header_choose(struct reader *, struct column_name *names, unsigned count);
 
 #endif

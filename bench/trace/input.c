@@ -281,7 +281,7 @@ bool input_is_over(const struct input *in)
 {
     const struct buffer *b = &in->plain;
 
-    for (size_t i = 0; i < b->held; i++)
+    for (size_t i = 0; in->ended && i < b->held; i++)
         if (b->data[b->at + i] == '\0' || strchr(" \t\r\n,;\"", b->data[b->at + i]) == NULL)
             return false;
     return in->ended;

@@ -18,8 +18,8 @@ bool input_next_member(struct input *);
 /* Returns the name of this member, or NULL if the file is no archive. */
 const char *input_member(const struct input *);
 /* Looks at the next bytes without consuming them. Returns at most `want` bytes, and less only at the end.
- * `want` must not exceed INPUT_PEEK_MAX. */
-enum { INPUT_PEEK_MAX = 65536 };
+ * `want` must not exceed INPUT_PEEK_MAX, or INPUT_EXCERPT_MAX before the first line is read. */
+enum { INPUT_PEEK_MAX = 65536, INPUT_EXCERPT_MAX = 8 * INPUT_PEEK_MAX };
 size_t input_peek(struct input *, size_t want, const char **at);
 /* input_peek() must have returned at least this number of bytes */
 void input_skip(struct input *, size_t bytes);

@@ -12,10 +12,15 @@ struct scan {
     char path[PATH_MAX_BYTES];
 };
 
+static bool is_blank(char c)
+{
+    return c == ' ' || c == '\t' || c == '\r' || c == '\n' || c == '\0';
+}
+
 /* Skips blanks. Returns the next character, or 0 at the end. */
 static char next(struct scan *s)
 {
-    while (s->at < s->end && strchr(" \t\r\n", *s->at) != NULL)
+    while (s->at < s->end && is_blank(*s->at))
         s->at++;
     return s->at < s->end ? *s->at : '\0';
 }
@@ -131,7 +136,7 @@ static bool take_value(struct scan *s, size_t path_len, unsigned depth)
         break;
     default:
         value.at = s->at;
-        while (s->at < s->end && strchr(",}] \t", *s->at) == NULL)
+        while (s->at < s->end && *s->at != ',' && *s->at != '}' && *s->at != ']' && !is_blank(*s->at))
             s->at++;
         value.len = (size_t)(s->at - value.at);
         if (value.len == 0)

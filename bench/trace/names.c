@@ -41,28 +41,51 @@ static const struct {
     {"uri", COLUMN_URL, false},
     {"path", COLUMN_URL, false},
     {"urlpath", COLUMN_URL, false},
+    {"httprequestrequesturl", COLUMN_URL, false},
+    {"clientrequesturi", COLUMN_URL, false},
+    {"requrl", COLUMN_URL, false},
+    {"csuristem", COLUMN_URL, false},
     {"id", COLUMN_KEY, false},
-    {"host", COLUMN_HOST, true},
     {"httphost", COLUMN_HOST, true},
     {"requesthost", COLUMN_HOST, true},
     {"vhost", COLUMN_HOST, true},
-    {"servername", COLUMN_HOST, true},
     {"authority", COLUMN_HOST, true},
     {"urldomain", COLUMN_HOST, true},
+    {"clientrequesthost", COLUMN_HOST, true},
+    {"reqheadershost", COLUMN_HOST, true},
+    {"host", COLUMN_HOST, true},
+    {"servername", COLUMN_HOST, true},
     {"query", COLUMN_QUERY, true},
     {"querystring", COLUMN_QUERY, true},
     {"args", COLUMN_QUERY, true},
     {"urlquery", COLUMN_QUERY, true},
+    {"requestquery", COLUMN_QUERY, true},
+    {"requestquerystring", COLUMN_QUERY, true},
+    {"uriquery", COLUMN_QUERY, true},
+    {"csuriquery", COLUMN_QUERY, true},
+    {"queryparams", COLUMN_QUERY, true},
     {"method", COLUMN_METHOD, true},
     {"requestmethod", COLUMN_METHOD, true},
     {"httpmethod", COLUMN_METHOD, true},
     {"httprequestmethod", COLUMN_METHOD, true},
+    {"httprequestrequestmethod", COLUMN_METHOD, true},
+    {"clientrequestmethod", COLUMN_METHOD, true},
+    {"reqmethod", COLUMN_METHOD, true},
+    {"csmethod", COLUMN_METHOD, true},
+    {"verb", COLUMN_METHOD, true},
     {"status", COLUMN_STATUS, true},
     {"statuscode", COLUMN_STATUS, true},
     {"responsecode", COLUMN_STATUS, true},
     {"downstreamstatus", COLUMN_STATUS, true},
     {"httpresponsestatuscode", COLUMN_STATUS, true},
     {"httpresponsestatus", COLUMN_STATUS, true},
+    {"httpstatus", COLUMN_STATUS, true},
+    {"httpstatuscode", COLUMN_STATUS, true},
+    {"responsestatus", COLUMN_STATUS, true},
+    {"httprequeststatus", COLUMN_STATUS, true},
+    {"edgeresponsestatus", COLUMN_STATUS, true},
+    {"resstatuscode", COLUMN_STATUS, true},
+    {"scstatus", COLUMN_STATUS, true},
     {"code", COLUMN_CODE, true},
     {"response", COLUMN_CODE, true},
     {"remote", COLUMN_VISITOR, true},
@@ -88,6 +111,10 @@ static const struct {
     {"downstreamcontentsize", COLUMN_SIZE, true},
     {"httpresponsebodybytes", COLUMN_SIZE, true},
     {"httpresponsewritten", COLUMN_SIZE, true},
+    {"httprequestresponsesize", COLUMN_SIZE, true},
+    {"edgeresponsebytes", COLUMN_SIZE, true},
+    {"responsebytes", COLUMN_SIZE, true},
+    {"scbytes", COLUMN_SIZE, true},
     {"keysize", COLUMN_KEY_SIZE, false},
     {"op", COLUMN_OP, false},
     {"operation", COLUMN_OP, false},
@@ -126,8 +153,20 @@ static const struct {
     {"100ns", 10000000},
 };
 
-uint64_t name_time_unit(struct field f)
+static const struct {
+    const char *name;
+    uint64_t seconds;
+} long_units[] = {{"min", 60},     {"mins", 60}, {"minutes", 60}, {"h", 3600},
+                  {"hours", 3600}, {"d", 86400}, {"day", 86400},  {"days", 86400}};
+
+uint64_t name_time_unit(struct field f, uint64_t *seconds)
 {
+    *seconds = 0;
+    for (size_t i = 0; i < LENGTH(long_units); i++)
+        if (field_is(f, long_units[i].name)) {
+            *seconds = long_units[i].seconds;
+            return 1;
+        }
     for (size_t i = 0; i < LENGTH(units); i++)
         if (field_is(f, units[i].name))
             return units[i].per_second;
@@ -142,7 +181,7 @@ static bool is_between_words(char c)
 /* Finds a column in the table: "Object-ID" is stored there as objectid. */
 static bool find_column(struct field f, struct column_name *found)
 {
-    char plain[24];
+    char plain[32];
     size_t len = 0;
 
     for (size_t i = 0; i < f.len; i++) {
@@ -199,14 +238,30 @@ static bool cut_last_word(struct field *name, struct field *word)
     return true;
 }
 
+static bool is_one_word(struct field f)
+{
+    for (size_t i = 0; i < f.len; i++)
+        if (!isalpha((unsigned char)f.at[i]))
+            return false;
+    return f.len > 0;
+}
+
 static bool takes_unit(struct column_name *found, struct field unit, bool in_brackets)
 {
+    uint64_t seconds;
+
     switch (found->column) {
     case COLUMN_TIME:
-    case COLUMN_TTL: found->unit = name_time_unit(unit); return found->unit > 0 || in_brackets;
+    case COLUMN_TTL:
+        found->unit = name_time_unit(unit, &found->seconds);
+        found->has_unknown_unit = found->unit == 0 && is_one_word(unit);
+        /* time_min is more likely a minimum, and timestamp_day a rounded time */
+        if (found->column == COLUMN_TIME && found->seconds > 0)
+            return in_brackets;
+        return found->unit > 0 || in_brackets;
     case COLUMN_SIZE: found->unit = size_unit(unit); return found->unit > 0;
     case COLUMN_KEY_SIZE: return size_unit(unit) == 1;
-    case COLUMN_COST: return name_time_unit(unit) > 0 || in_brackets;
+    case COLUMN_COST: return (name_time_unit(unit, &seconds) > 0 && seconds == 0) || in_brackets;
     default: return in_brackets; /* accepts "op (0: get)", but not "key_hash" */
     }
 }
@@ -274,7 +329,8 @@ static bool rest_op(struct field f, enum request_op *op)
 bool name_op(struct field f, enum request_op *op)
 {
     for (size_t i = 0; i < LENGTH(ops); i++)
-        if (ops[i].len == f.len && strncasecmp(ops[i].name, f.at, f.len) == 0) {
+        if (ops[i].len == f.len && ops[i].name[0] == (f.at[0] | 0x20) &&
+            strncasecmp(ops[i].name, f.at, f.len) == 0) {
             *op = ops[i].op;
             return true;
         }

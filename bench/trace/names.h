@@ -15,7 +15,7 @@ enum column {
     COLUMN_METHOD, /* of HTTP */
     COLUMN_STATUS,
     COLUMN_CODE, /* the status, if the row has a method and no other status */
-    /* These two only tell what a column named `host` means, see header.c. */
+    /* These two only tell what a column named `host` means, see choose.c. */
     COLUMN_VISITOR,
     COLUMN_LOGIN,
     COLUMN_SIZE,
@@ -28,22 +28,32 @@ enum column {
     COLUMN_KINDS
 };
 
+static inline bool is_part_of_key(enum column column)
+{
+    return column == COLUMN_KEY || column == COLUMN_URL || column == COLUMN_HOST || column == COLUMN_QUERY;
+}
+
 struct column_name {
     enum column column;
     unsigned rank; /* if two columns have the same meaning, the one with the lower rank is used */
     /* The unit in the name of the column, or 0 if there is none. For names like "time_ms" and "ttl (s)":
      * units per second. For "size (KB)": bytes per unit. */
     uint64_t unit;
-    bool in_web_logs;    /* the name has this meaning only if there is a COLUMN_URL, too */
-    bool may_be_visitor; /* in the Common Log Format, `host` is the client */
-    bool is_vague;       /* `id` may identify the request, and `request` may be the operation */
+    uint64_t seconds;      /* per unit, for minutes, hours and days. `unit` is then 1. Otherwise 0 */
+    bool has_unknown_unit; /* as in "ttl (weeks)" */
+    bool is_named;         /* --columns has given the column this meaning */
+    bool in_web_logs;      /* the name has this meaning only if there is a COLUMN_URL, too */
+    bool may_be_visitor;   /* in the Common Log Format, `host` is the client */
+    bool was_url;          /* its name is one for a URL, but --columns has decided about the key */
+    bool is_vague;         /* `id` may identify the request, and `request` may be the operation */
 };
 
 /* Finds the meaning of a column name. Upper and lower case are equal, and words may be separated by blanks, _
  * or -. "-" is COLUMN_NONE. */
 bool name_column(struct field, struct column_name *);
-/* Returns the number of units per second, for example 1000 for "ms", or 0 if the unit is unknown. */
-uint64_t name_time_unit(struct field);
+/* Returns the number of units per second, for example 1000 for "ms", or 0 if the unit is unknown. Sets
+ * *seconds like the field of struct column_name. */
+uint64_t name_time_unit(struct field, uint64_t *seconds);
 
 enum request_op {
     REQUEST_READ,

@@ -26,34 +26,101 @@ static bool next_word(const char **at, struct field *word)
     return true;
 }
 
-bool read_columns(const char *text, struct read_options *o)
+static bool read_meaning(struct field word, struct column_name *name)
+{
+    if (name_column(word, name))
+        return true;
+    fprintf(stderr,
+            "%s: --columns: '%s' is no column; they are time key size key_size op ttl count cost, "
+            "for web servers url host query method status, and - for others\n",
+            program_invocation_short_name, TEXT_OF(word));
+    return false;
+}
+
+static bool refuse_columns(const char *what)
+{
+    fprintf(stderr, "%s: --columns %s\n", program_invocation_short_name, what);
+    return false;
+}
+
+static const char two_forms[] =
+    "takes either a list like time,key,-,size, or names like key=user,size=length";
+
+/* Reads "size=length". */
+static bool read_named(struct field word, struct read_options *o)
+{
+    const char *equals = memchr(word.at, '=', word.len);
+    struct column_name meaning;
+    struct field name;
+
+    if (equals == NULL || o->column_count > 0)
+        return refuse_columns(two_forms);
+    name = field_trim((struct field){equals + 1, (size_t)(word.at + word.len - equals - 1)});
+    if (!read_meaning((struct field){word.at, (size_t)(equals - word.at)}, &meaning))
+        return false;
+    if (name.len == 0 || meaning.column == COLUMN_NONE)
+        return refuse_columns(
+            "needs a meaning and a name, as in size=length. With size=-, no column is the size");
+    if (o->named_count == NAMED_MAX)
+        return refuse_columns("has too many names");
+    for (unsigned i = 0; i < o->named_count; i++) {
+        enum column earlier = o->named[i].meaning.column;
+
+        if (earlier == meaning.column && earlier != COLUMN_KEY && earlier != COLUMN_QUERY)
+            return refuse_columns("can name several columns only for key and query");
+    }
+    o->named[o->named_count].name = name;
+    o->named[o->named_count].meaning = (struct column_name){.column = meaning.column,
+                                                            .rank = o->named_count,
+                                                            .unit = meaning.unit,
+                                                            .seconds = meaning.seconds,
+                                                            .is_named = true,
+                                                            .in_web_logs = meaning.in_web_logs};
+    o->named_count++;
+    return true;
+}
+
+static bool read_positions(const char *text, struct read_options *o)
 {
     bool has_key = false;
     struct field word;
 
     o->column_count = 0;
+    if (o->named_count > 0)
+        return refuse_columns(two_forms);
     while (next_word(&text, &word)) {
         struct column_name name;
 
-        if (o->column_count == COLUMNS_MAX || !name_column(word, &name)) {
-            fprintf(stderr,
-                    "%s: --columns: '%s' is no column; they are time key size key_size op ttl count cost, "
-                    "for web servers url host query method status, and - for others\n",
-                    program_invocation_short_name, TEXT_OF(word));
+        if (o->column_count == COLUMNS_MAX)
+            return refuse_columns("has too many columns");
+        if (!read_meaning(word, &name))
             return false;
-        }
         o->columns[o->column_count++] = name.column;
-        has_key |= name.column == COLUMN_KEY;
-        if (name.column == COLUMN_TIME && name.unit > 0)
+        has_key |= name.column == COLUMN_KEY || name.column == COLUMN_URL;
+        if (name.column == COLUMN_TIME && name.unit > 0) {
             o->time_unit = name.unit;
-        if (name.column == COLUMN_TTL && name.unit > 0)
+            o->time_seconds = name.seconds;
+        }
+        if (name.column == COLUMN_TTL && name.unit > 0) {
             o->ttl_unit = name.unit;
+            o->ttl_seconds = name.seconds;
+        }
         if (name.column == COLUMN_SIZE && name.unit > 0)
             o->size_unit = name.unit;
     }
-    if (!has_key)
-        fprintf(stderr, "%s: --columns must name the key\n", program_invocation_short_name);
-    return has_key;
+    return has_key || refuse_columns("must name the key");
+}
+
+bool read_columns(const char *text, struct read_options *o)
+{
+    struct field word;
+
+    if (strchr(text, '=') == NULL)
+        return read_positions(text, o);
+    while (next_word(&text, &word))
+        if (!read_named(word, o))
+            return false;
+    return true;
 }
 
 bool read_format(const char *name, enum format *format)
@@ -72,10 +139,10 @@ bool read_format(const char *name, enum format *format)
 
 bool read_time_unit(const char *name, struct read_options *o)
 {
-    o->time_unit = name_time_unit((struct field){name, strlen(name)});
+    o->time_unit = name_time_unit((struct field){name, strlen(name)}, &o->time_seconds);
     if (o->time_unit == 0)
-        fprintf(stderr, "%s: --time-unit '%s' is none of s ms us ns 100ns\n", program_invocation_short_name,
-                LOG_STRING(name));
+        fprintf(stderr, "%s: --time-unit '%s' is none of s ms us ns 100ns min h days\n",
+                program_invocation_short_name, LOG_STRING(name));
     return o->time_unit > 0;
 }
 

@@ -22,6 +22,9 @@
  * 3. Empty lines, lines that begin with #, repeated headers, and the totals below a table are skipped.
  * 4. Logs contain other lines, too: messages of the server, and requests that make no sense. They are skipped
  *    and counted. */
+#include "bench/trace/describe.h"
+#include "bench/trace/ambiguity.h"
+#include "bench/trace/heading.h"
 #include "bench/trace/members.h"
 #include "bench/trace/published.h"
 #include "bench/trace/server_log.h"
@@ -33,11 +36,13 @@
 #include "server/base/escape.h"
 
 #include <errno.h>
-#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>
+
+/* A row counts as empty if this number of fields are. */
+enum { FIELDS_READ_MIN = 32 };
 
 static uint64_t key_of_number(uint64_t number)
 {
@@ -69,7 +74,8 @@ static bool is_unknown(struct field f)
 static bool table_row(struct reader *r, const struct field *fields, unsigned n, struct request *q)
 {
     struct field method = {"", 0}, status = {"", 0}, code = {"", 0};
-    uint64_t key_size = 0;
+    uint64_t key_size = 0, host = 0, query = 0;
+    unsigned method_column = 0;
     bool ok = true, has_size = false;
 
     for (unsigned i = 0; ok && i < r->column_count; i++) {
@@ -93,10 +99,13 @@ static bool table_row(struct reader *r, const struct field *fields, unsigned n, 
         case COLUMN_TIME: ok = take_time(r, fields[i], i + 1, &q->time); break;
         case COLUMN_KEY: ok = take_key(r, fields[i], i + 1, &q->key); break;
         case COLUMN_URL: ok = take_url(r, fields[i], i + 1, q, &method); break;
-        case COLUMN_HOST: ok = take_host(r, fields[i], i + 1, &q->key); break;
-        case COLUMN_QUERY: ok = fields[i].len == 0 || take_key(r, fields[i], i + 1, &q->key); break;
+        case COLUMN_HOST: ok = take_host(r, fields[i], i + 1, &host); break;
+        case COLUMN_QUERY: ok = fields[i].len == 0 || take_key(r, fields[i], i + 1, &query); break;
         case COLUMN_CODE: code = fields[i]; break;
-        case COLUMN_METHOD: method = fields[i].len > 0 ? fields[i] : method; break;
+        case COLUMN_METHOD:
+            method = fields[i].len > 0 ? fields[i] : method;
+            method_column = i + 1;
+            break;
         case COLUMN_STATUS: status = fields[i]; break;
         case COLUMN_SIZE: ok = take_size(r, fields[i], i + 1, r->size_unit, &q->size); break;
         case COLUMN_KEY_SIZE: ok = take_size(r, fields[i], i + 1, 1, &key_size); break;
@@ -110,13 +119,18 @@ static bool table_row(struct reader *r, const struct field *fields, unsigned n, 
         case COLUMN_KINDS: break;
         }
     }
+    q->key += 3 * host + 5 * query; /* so that the order of these columns may differ between files */
     if (q->size > 0 && q->size + key_size <= UINT32_MAX)
         q->size += key_size;
-    if (status.len == 0 && method.len > 0 && code.len == 3 && has_digit(code))
+    if (status.len == 0 && method.len > 0 && code.len == 3 && has_digit(code)) {
         status = code;
-    if (r->in_web_logs)
-        take_answer(method, status, has_size, q);
-    return ok;
+        r->took_code = true;
+    }
+    if (!ok || !r->in_web_logs || q->op == REQUEST_OTHER)
+        return ok;
+    take_answer(method, status, has_size, q);
+    return q->op != REQUEST_OTHER || method_column == 0 || r->format == FORMAT_WEBLOG ||
+           check_method(r, method, method_column, status);
 }
 
 static bool tr_row(struct reader *r, const struct field *fields, unsigned n, struct request *q)
@@ -226,7 +240,7 @@ static bool text_row(struct reader *r, char *line, size_t len, struct request *q
     r->times = 1;
     if (is_log(r))
         return log_line(r, line, len, q);
-    n = fields_split(line, len, r->format == FORMAT_KEYS ? '\n' : r->separator, fields, COLUMNS_MAX);
+    n = fields_split(line, len, r->format == FORMAT_KEYS ? '\n' : r->separator, fields, r->fields_read);
     if (fields[0].len == 0 && is_empty_row(fields, n))
         return false;
     switch (r->format) {
@@ -424,6 +438,10 @@ static bool begin_file(struct reader *r)
     r->time_unit = o->time_unit;
     r->ttl_unit = o->ttl_unit;
     r->size_unit = o->size_unit;
+    r->time_seconds = o->time_seconds;
+    r->ttl_seconds = o->ttl_seconds;
+    r->fields_read = o->column_count > FIELDS_READ_MIN ? o->column_count : FIELDS_READ_MIN;
+    memset(r->heading, 0, sizeof(*r->heading));
     if (!reader_detect(r))
         return false;
     if (record_bytes(r->format) > 0)
@@ -436,9 +454,22 @@ static bool begin_file(struct reader *r)
         r->has_sizes |= r->columns[i] == COLUMN_SIZE;
         r->has_costs |= r->columns[i] == COLUMN_COST;
         r->has_times |= r->columns[i] == COLUMN_TIME;
-        r->in_web_logs |= r->columns[i] == COLUMN_URL;
+        r->in_web_logs |=
+            r->columns[i] == COLUMN_URL || r->columns[i] == COLUMN_METHOD || r->columns[i] == COLUMN_STATUS;
+        if (r->columns[i] != COLUMN_NONE && i >= r->fields_read)
+            r->fields_read = i + 1;
     }
+    r->days.are_possible = r->has_times && r->time_unit == 0 && r->published == NULL &&
+                           (r->format == FORMAT_TABLE || r->format == FORMAT_JSON);
     return true;
+}
+
+/* Checks what only the whole file can show. */
+static bool end_file(struct reader *r)
+{
+    r->failed =
+        reader_failed(r) || !ambiguity_check_times(r) || (r->format == FORMAT_JSON && !heading_has_named(r));
+    return !r->failed;
 }
 
 /* The members of an archive are the parts of one trace, so they must be alike. */
@@ -446,12 +477,19 @@ static bool next_member(struct reader *r)
 {
     struct reader before = *r;
 
-    if (reader_failed(r) || !input_next_member(r->in))
+    if (!end_file(r) || !input_next_member(r->in))
         return false;
+    if (r->earlier_members == NULL && (r->earlier_members = calloc(1, READING_TEXT_MAX)) == NULL) {
+        r->failed = true;
+        return reader_refuse(r, "not enough memory");
+    }
+    describe_file(r, r->earlier_members);
     server_log_close(r);
     *r = (struct reader){.in = before.in,
                          .file = before.file,
                          .options = before.options,
+                         .heading = before.heading,
+                         .earlier_members = r->earlier_members,
                          .members_read = before.members_read,
                          .passed_over = before.passed_over,
                          .order = before.order,
@@ -487,7 +525,8 @@ struct reader *reader_open(const char *path, const struct read_options *o)
         return NULL;
     r->file = strcmp(path, "-") == 0 ? "stdin" : path;
     r->options = *o;
-    if ((r->in = input_open(path)) == NULL || !begin_file(r))
+    if ((r->heading = malloc(sizeof(*r->heading))) == NULL || (r->in = input_open(path)) == NULL ||
+        !begin_file(r))
         reader_close(&r);
     return r;
 }
@@ -498,6 +537,8 @@ void reader_close(struct reader **rp)
         return;
     input_close(&(*rp)->in);
     server_log_close(*rp);
+    free((*rp)->heading);
+    free((*rp)->earlier_members);
     free(*rp);
     *rp = NULL;
 }
@@ -516,110 +557,6 @@ unsigned reader_key_column(const struct reader *r)
         if (r->columns[i] == COLUMN_KEY || r->columns[i] == COLUMN_URL)
             return i + 1;
     return r->format == FORMAT_TR ? 2 : 1;
-}
-static bool is_part_of_key(enum column column)
-{
-    return column == COLUMN_KEY || column == COLUMN_URL || column == COLUMN_HOST || column == COLUMN_QUERY;
-}
-
-/* Counts the columns that are a part of the key. */
-static unsigned key_columns(const struct reader *r)
-{
-    unsigned count = 0;
-
-    for (unsigned i = 0; i < r->column_count; i++)
-        count += is_part_of_key(r->columns[i]);
-    return count;
-}
-
-static bool has_answers(const struct reader *r)
-{
-    for (unsigned i = 0; i < r->column_count; i++)
-        if (r->columns[i] == COLUMN_METHOD || r->columns[i] == COLUMN_STATUS)
-            return true;
-    return false;
-}
-
-/* Lists the columns of a table that have an unknown name, or the same meaning as another column. */
-static void describe_unused(const struct reader *r, FILE *f)
-{
-    unsigned told = 0;
-
-    if (r->format != FORMAT_TABLE || r->options.column_count > 0 || r->published != NULL)
-        return;
-    for (unsigned i = 0; i < r->column_count; i++)
-        if (r->columns[i] == COLUMN_NONE) {
-            if (told++ == 0)
-                fprintf(f, "%sColumns that are not used (see --columns): %u", ftell(f) > 0 ? " " : "", i + 1);
-            else
-                fprintf(f, ", %u", i + 1);
-        }
-    if (told > 0)
-        fputc('.', f);
-}
-
-/* Few servers have as many names as they have visitors. */
-static void describe_hosts(const struct reader *r, FILE *f)
-{
-    enum { MANY = 50 };
-    double bits = 0;
-
-    for (unsigned i = 0; i < HOSTS_SEEN / 64; i++)
-        bits += __builtin_popcountll(r->hosts[i]);
-    if (bits > MANY)
-        fprintf(
-            f,
-            "%sThe trace has %s %.0f different hosts. If these are visitors, the result is wrong: remove or "
-            "rename `host`.",
-            ftell(f) > 0 ? " " : "", bits < HOSTS_SEEN ? "about" : "over",
-            -HOSTS_SEEN * log(1 - fmin(bits, HOSTS_SEEN - 1) / HOSTS_SEEN));
-}
-
-static bool is_unclear(struct points seen)
-{
-    return seen.either && !seen.decimal;
-}
-
-static void describe_guesses(const struct reader *r, FILE *f)
-{
-    if (r->published != NULL)
-        fprintf(f, "%sTaken for %s, with the columns %s.", ftell(f) > 0 ? " " : "", r->published->title,
-                r->published->columns);
-    else if (r->guess != NULL)
-        fprintf(f, "%s%s", ftell(f) > 0 ? " " : "", r->guess);
-    if (is_unclear(r->time_points) || is_unclear(r->ttl_points) || is_unclear(r->cost_points))
-        fprintf(f, "%sGuessed that numbers like 1.500 have decimals, not thousands.",
-                ftell(f) > 0 ? " " : "");
-    if (r->members_read > 1)
-        fprintf(f, "%sThe %u files of the archive are read as one trace.", ftell(f) > 0 ? " " : "",
-                r->members_read);
-}
-
-void reader_describe_key(const struct reader *r, char *to, size_t room)
-{
-    unsigned count = key_columns(r), told = 0;
-    FILE *f = fmemopen(to, room, "w");
-
-    to[0] = '\0';
-    if (f == NULL)
-        return;
-    if (r->in_web_logs && has_answers(r)) {
-        fprintf(f,
-                "A key is a URL with its query string, %s its host. Only GET and HEAD with status 200 or 304 "
-                "count.",
-                r->has_hosts ? "and" : "but without");
-    } else if (count > 1) {
-        for (unsigned i = 0; i < r->column_count; i++)
-            if (is_part_of_key(r->columns[i])) {
-                fprintf(f, "%s%u", told == 0 ? "Columns " : told + 1 == count ? " and " : ", ", i + 1);
-                told++;
-            }
-        fprintf(f, " together are the key.");
-    }
-    describe_guesses(r, f);
-    describe_hosts(r, f);
-    describe_unused(r, f);
-    fclose(f);
 }
 double reader_progress(const struct reader *r)
 {
@@ -665,11 +602,9 @@ uint64_t reader_time_unit(const struct reader *r)
  * are no durations. */
 bool reader_has_durations(const struct reader *r)
 {
-    const int64_t y2001 = 978307200;
-
     return (r->format == FORMAT_TABLE || r->format == FORMAT_JSON) && r->options.column_count == 0 &&
-           r->options.time_unit == 0 && r->times_are == TIMES_ARE_NUMBERS && r->order.lowest < y2001 &&
-           order_is_of_durations(&r->order);
+           r->options.time_unit == 0 && r->times_are == TIMES_ARE_NUMBERS && r->order.lowest < TIME_2001 &&
+           !is_decided(&r->options, COLUMN_TIME) && order_is_of_durations(&r->order);
 }
 bool reader_has_disorder(const struct reader *r)
 {

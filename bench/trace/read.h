@@ -39,15 +39,23 @@ enum format {
     FORMATS
 };
 
-enum { COLUMNS_MAX = 32, OPS_MAX = 32 };
+enum { COLUMNS_MAX = 128, NAMED_MAX = 16, OPS_MAX = 32 };
 
 struct read_options {
     enum format format;
     /* of a table. If all are COLUMN_NONE, the first line of the file names the columns */
     enum column columns[COLUMNS_MAX];
     unsigned column_count;
-    uint64_t time_unit, ttl_unit; /* number of units per second; 0: the trace says it */
-    uint64_t size_unit;           /* number of bytes per unit; 0: the trace says it */
+    /* Columns or JSON members that the user has chosen by their names. The name "-" means none. */
+    struct {
+        struct field name;
+        struct column_name meaning;
+    } named[NAMED_MAX];
+    unsigned named_count;
+    bool has_other_files;               /* the requests will be sorted together with those of other files */
+    uint64_t time_seconds, ttl_seconds; /* see `seconds` of struct column_name */
+    uint64_t time_unit, ttl_unit;       /* number of units per second; 0: the trace says it */
+    uint64_t size_unit;                 /* number of bytes per unit; 0: the trace says it */
     enum request_op ops[OPS_MAX]; /* the meaning of the numbers 0, 1, 2 ... in the column for the operation */
     unsigned op_count;
     bool with_size_0;      /* in the format oracleGeneral, records with size 0 are requests, too */
@@ -56,8 +64,8 @@ struct read_options {
 };
 
 /* Each function parses the value of a command line option. If it is wrong, prints an error and returns
- * false. */
-bool read_columns(const char *text, struct read_options *);   /* "time,key,-,size" */
+ * false. The text must live as long as the options. */
+bool read_columns(const char *text, struct read_options *);   /* "time,key,-,size" or "key=name,ttl=-" */
 bool read_format(const char *name, enum format *);            /* "csv" */
 bool read_time_unit(const char *name, struct read_options *); /* "ms" */
 bool read_ops(const char *text, struct read_options *);       /* "put,get,delete" */
@@ -76,10 +84,11 @@ bool reader_failed(const struct reader *);
 /* Return the position of the last request: its line or record, and the column of its key. */
 uint64_t reader_line(const struct reader *);
 unsigned reader_key_column(const struct reader *);
-/* Writes what was guessed, what the key is, unless it is a single column, and which columns of a table are
- * not used. Call this after the last request. */
-enum { KEY_TEXT_MAX = 1024 };
-void reader_describe_key(const struct reader *, char *to, size_t room);
+/* Adds to the text in `to` what was guessed, what the key is, and which columns or members were used and left
+ * out. If the text already describes another file, this one is only added if it differs. Call this after the
+ * last request. */
+enum { READING_TEXT_MAX = 4096 };
+void reader_describe(const struct reader *, char to[READING_TEXT_MAX]);
 double reader_progress(const struct reader *);    /* like input_progress() */
 const char *reader_format(const struct reader *); /* "csv" */
 bool reader_has_sizes(const struct reader *);     /* may become false while the trace is read */

@@ -6,7 +6,17 @@
 #include "bench/trace/order.h"
 #include "bench/trace/read.h"
 
-enum { MEMBERS_SEEN = 4096, HOSTS_SEEN = 4096 };
+enum {
+    HOSTS_SEEN = 4096,
+    HOSTS_MANY = 50,      /* few servers have as many names as they have visitors */
+    TIME_2001 = 978307200 /* in seconds since 1970. No duration is as long */
+};
+
+/* What the times show, as long as they may be the day numbers of a spreadsheet. */
+struct days {
+    bool are_possible, has_decimals, has_fallen;
+    double lowest, highest;
+};
 
 /* The kinds of numbers that a column has had. They show whether 1.500 means 1500. */
 struct points {
@@ -31,18 +41,23 @@ struct reader {
     char separator; /* ' ' stands for any number of blanks */
     enum column columns[COLUMNS_MAX];
     unsigned column_count;
-    /* of JSON lines: the hash of each column's name, and a bit for each name that was seen */
-    uint64_t members[COLUMNS_MAX], seen[MEMBERS_SEEN / 64];
-    bool in_web_logs; /* the key is a URL */
-    bool has_hosts;
+    unsigned fields_read;    /* of a row. The others are not even split */
+    struct heading *heading; /* its count is 0 unless the file names its columns, and these names apply */
+    char *earlier_members;   /* see reader_describe(); NULL before the second member of an archive */
+    bool in_web_logs;        /* the key is a URL, or a method or a status decides which rows count */
+    bool has_hosts, has_ttls;
+    bool took_host, took_code; /* a row has used the column COLUMN_HOST, COLUMN_CODE */
+    uint64_t server; /* if `host` names the server that wrote the log: the hash of this name. Otherwise 0 */
+    struct days days;
     /* The column of the host may contain visitors. Then `hosts` has a bit for each value, to count them. */
     bool is_host_uncertain;
     uint64_t hosts[HOSTS_SEEN / 64];
     /* hash of the line with the column names, because files that were concatenated repeat this line */
     uint64_t header;
     size_t header_len;
-    uint64_t time_unit, ttl_unit; /* units per second; time_unit is 0 if it is unknown */
-    uint64_t size_unit;           /* bytes per unit, for sizes without a unit of their own */
+    uint64_t time_unit, ttl_unit;       /* units per second; time_unit is 0 if it is unknown */
+    uint64_t time_seconds, ttl_seconds; /* see `seconds` of struct column_name */
+    uint64_t size_unit;                 /* bytes per unit, for sizes without a unit of their own */
     enum { TIMES_UNSEEN, TIMES_ARE_NUMBERS, TIMES_ARE_DATES } times_are;
     enum date_order date_order;
     bool silent; /* print no error messages, because this is only an attempt to detect the format */

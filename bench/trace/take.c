@@ -1,5 +1,6 @@
 #include "bench/trace/take.h"
 #include "bench/trace/date_order.h"
+#include "bench/trace/heading.h"
 #include "bench/trace/size.h"
 #include "bench/trace/weblog.h"
 #include "server/base/escape.h"
@@ -7,6 +8,8 @@
 #include <arpa/inet.h>
 #include <ctype.h>
 #include <errno.h>
+#include <math.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <xxhash.h>
@@ -18,8 +21,12 @@ static void say(const struct reader *r, unsigned column, const char *what, struc
 {
     if (r->silent)
         return;
-    fprintf(stderr, "%s: %s:%llu: column %u: %s", program_invocation_short_name, LOG_STRING(r->path),
-            (unsigned long long)r->line, column, what);
+    fprintf(stderr, "%s: %s:%llu: ", program_invocation_short_name, LOG_STRING(r->path),
+            (unsigned long long)r->line);
+    if (r->format == FORMAT_JSON)
+        fprintf(stderr, "member \"%s\": %s", LOG_STRING(r->heading->labels[column - 1].text), what);
+    else
+        fprintf(stderr, "column %u: %s", column, what);
     if (value.at != NULL)
         fprintf(stderr, ": \"%s\"", LOG_TEXT(((struct slice){(const uint8_t *)value.at, value.len})));
     fputc('\n', stderr);
@@ -29,6 +36,20 @@ bool reader_complain(struct reader *r, unsigned column, const char *what, struct
 {
     say(r, column, what, value);
     r->failed = true;
+    return false;
+}
+
+bool reader_refuse(const struct reader *r, const char *format, ...)
+{
+    va_list args;
+
+    if (input_failed(r->in))
+        return false;
+    fprintf(stderr, "%s: %s: ", program_invocation_short_name, LOG_STRING(r->path));
+    va_start(args, format);
+    vfprintf(stderr, format, args);
+    va_end(args);
+    fputc('\n', stderr);
     return false;
 }
 
@@ -82,7 +103,7 @@ bool take_url(struct reader *r, struct field f, unsigned column, struct request 
     return take_key(r, f, column, &q->key);
 }
 
-static bool is_address(struct field f)
+bool is_ip_address(struct field f)
 {
     char text[INET6_ADDRSTRLEN];
     struct in6_addr ignored;
@@ -94,16 +115,35 @@ static bool is_address(struct field f)
     return inet_pton(AF_INET, text, &ignored) == 1 || inet_pton(AF_INET6, text, &ignored) == 1;
 }
 
+bool is_server_name(struct field f)
+{
+    bool has_digit = false;
+
+    for (size_t i = 0; i < f.len; i++) {
+        if (f.at[i] == '.' || f.at[i] == ':')
+            return false;
+        has_digit |= isdigit((unsigned char)f.at[i]) != 0;
+    }
+    return has_digit;
+}
+
 bool take_host(struct reader *r, struct field f, unsigned column, uint64_t *key)
 {
-    if (f.len == 0 || (r->is_host_uncertain && is_address(f)))
+    if (f.len == 0 || (r->is_host_uncertain && is_ip_address(f)))
         return true;
+    if (r->server != 0 && is_server_name(f))
+        return XXH3_64bits(f.at, f.len) == r->server ||
+               reader_complain(
+                   r, column,
+                   "a second name that may be a server or a web site: say --columns host=- for servers, or "
+                   "--columns host=host for sites",
+                   f);
     if (r->is_host_uncertain) {
         uint64_t bit = XXH3_64bits(f.at, f.len) % HOSTS_SEEN;
 
         r->hosts[bit / 64] |= UINT64_C(1) << bit % 64;
     }
-    r->has_hosts = true;
+    r->has_hosts = r->took_host = true;
     return take_key(r, f, column, key);
 }
 
@@ -115,6 +155,22 @@ static bool is_code(struct field status, uint64_t code)
 
     status.len = blank != NULL ? (size_t)(blank - status.at) : status.len;
     return field_number(status, &number) == NUMBER_WHOLE && number == code;
+}
+
+/* Servers log control characters with a backslash. Some of them answer such garbage with status 200. */
+bool check_method(struct reader *r, struct field method, unsigned column, struct field status)
+{
+    bool is_odd = false;
+
+    for (size_t i = 0; i < method.len; i++) {
+        unsigned char c = (unsigned char)method.at[i];
+
+        if (c < ' ' || c == '\\')
+            return true;
+        is_odd |= !isalpha(c) && c != '-' && c != '_';
+    }
+    return !is_odd || !is_code(status, 200) ||
+           reader_complain(r, column, "a method like GET is expected", method);
 }
 
 /* Caches such as Varnish and nginx store answers to GET, and use them for HEAD, too. A redirect would have
@@ -185,6 +241,29 @@ static bool check_point(struct reader *r, struct field f, unsigned column, struc
         f);
 }
 
+/* Spreadsheets store a time as the number of days since 1900. The range is that of the years 2000 to 2050. A
+ * time without a date is a fraction of one day. */
+static void note_days(struct days *d, struct field f, bool is_first)
+{
+    enum { DAY_2000 = 36526, DAY_2050 = 54789 };
+    double days;
+
+    d->has_decimals |= field_real(f, &days) == NUMBER_DECIMALS;
+    d->are_possible = days < 1 || (days >= DAY_2000 && days < DAY_2050);
+    d->has_fallen |= days < d->highest;
+    d->lowest = is_first ? days : fmin(d->lowest, days);
+    d->highest = fmax(d->highest, days);
+}
+
+/* Converts minutes, hours or days. Spreadsheets round them, so the result is the nearest second. */
+static uint64_t in_seconds(struct field f, uint64_t seconds)
+{
+    double value;
+
+    field_real(f, &value);
+    return (uint64_t)fmin(round(value * (double)seconds), 0x1p63);
+}
+
 /* If one time is a date, all must be dates. Only half of the range is accepted, so that a time to live can be
  * added to any time. */
 bool take_time(struct reader *r, struct field f, unsigned column, int64_t *time)
@@ -198,6 +277,10 @@ bool take_time(struct reader *r, struct field f, unsigned column, int64_t *time)
                                f);
     if (number != NUMBER_NONE && !check_point(r, f, column, &r->time_points))
         return false;
+    if (number != NUMBER_NONE && r->time_seconds > 0)
+        v = in_seconds(f, r->time_seconds);
+    if (number != NUMBER_NONE && r->days.are_possible)
+        note_days(&r->days, f, r->times_are == TIMES_UNSEEN);
     if (number != NUMBER_NONE && v <= INT64_MAX / 2) {
         *time = (int64_t)v;
     } else if (number != NUMBER_NONE || (date = take_date(r, f, column, time)) == DATE_NONE) {
@@ -213,6 +296,7 @@ bool take_time(struct reader *r, struct field f, unsigned column, int64_t *time)
         r->times_are = date == DATE_OK ? TIMES_ARE_DATES : TIMES_ARE_NUMBERS;
         if (date == DATE_OK)
             r->time_unit = 1;
+        r->days.are_possible &= date != DATE_OK;
     }
     if ((r->times_are == TIMES_ARE_DATES) != (date == DATE_OK))
         return reader_complain(r, column, "some times are dates, and others numbers", f);
@@ -274,12 +358,15 @@ bool take_ttl(struct reader *r, struct field f, unsigned column, uint64_t *ttl)
 {
     enum number number;
 
-    if (f.len == 0 || field_is(f, "-1"))
+    if (f.len == 0 || (f.at[0] == '-' && field_is(f, "-1")))
         return true;
     number = field_number(f, ttl);
     if (number == NUMBER_NONE || (number == NUMBER_EITHER && r->separator == ';'))
         return reader_complain(r, column, "a time to live is expected, as a number", f);
     *ttl += number == NUMBER_DECIMALS;
+    if (r->ttl_seconds > 0 && *ttl > 0)
+        *ttl = (uint64_t)fmax((double)in_seconds(f, r->ttl_seconds), 1);
+    r->has_ttls |= *ttl > 0;
     *ttl = *ttl / r->ttl_unit + (*ttl % r->ttl_unit > 0);
     return check_point(r, f, column, &r->ttl_points);
 }

@@ -8,6 +8,12 @@
 /* Prints an error with the line, the column and, unless value.at is NULL, the value. Marks the reader as
  * failed and returns false. */
 bool reader_complain(struct reader *, unsigned column, const char *what, struct field value);
+/* Prints an error about the whole file, unless its bytes are damaged, which was already reported. Returns
+ * false. */
+__attribute__((format(printf, 2, 3))) bool reader_refuse(const struct reader *, const char *format, ...);
+bool is_ip_address(struct field);
+/* Returns true for names like web-1, which have a number and no domain. */
+bool is_server_name(struct field);
 /* Returns true for "#N/A" and similar errors of spreadsheets. They are not comments, although they begin with
  * a #. */
 bool is_sheet_error(struct field);
@@ -17,8 +23,11 @@ bool take_key(struct reader *, struct field, unsigned column, uint64_t *key);
 /* Also accepts "GET /page HTTP/1.1". *method is then the first word. If the field is empty, for example
  * because a client has sent garbage, the row is no request. */
 bool take_url(struct reader *, struct field, unsigned column, struct request *, struct field *method);
-/* Adds the host to the key, unless it is the address of a visitor. The field may be empty. */
+/* Adds the host to the key, unless it is the address of a visitor or the name of the server. The field may be
+ * empty. */
 bool take_host(struct reader *, struct field, unsigned column, uint64_t *key);
+/* Refuses a method like "GET." in a row with status 200, because the row would be skipped. */
+bool check_method(struct reader *, struct field method, unsigned column, struct field status);
 /* Decides by the method and the status whether a cache in front of the web server could have answered. Both
  * may be empty. `has_size`: the row contains a size, which may be 0. */
 void take_answer(struct field method, struct field status, bool has_size, struct request *);

@@ -265,8 +265,8 @@ setup()
     none='No sizes were found, so all keys count as equally large.'
     log /a 200 'HIT 300' | sim - | grep -qx "$none"
     echo '{"url":"/a","weight":300}' | sim - | grep -qx "$none"
-    printf 'key,weight,time,who\na,300,1,b\n' | sim - | grep -qx 'Columns that are not used (see --columns): 2, 4.'
-    not eval "sim keys | grep 'No sizes\|not used'"
+    printf 'key,weight,time,who\na,300,1,b\n' | sim - | grep -qx 'Key: "key". Size: none. Time: "time". Left out (see --columns): "weight", "who".'
+    not eval "sim keys | grep 'No sizes\|Left out'"
 }
 
 @test "a size at which most reads miss is not recommended while more memory helps" {
@@ -295,7 +295,7 @@ setup()
         [[ $output == *"$2"* ]]
     }
     sed 's/"key"/"k"/' trace.json >other.json
-    refuses other.json "has JSON lines without a member 'key' or 'url': take the keys out, for example with jq -r .name"
+    refuses other.json "has JSON lines without a member 'key' or 'url': say which member is the key, as in --columns key=name"
     { echo '[' && sed 's/^/ /; s/$/,/' trace.json && echo ']'; } >array.json
     sim array.json | grep -q ' 3000 requests (3000 reads), 50 distinct keys, 500 bytes, 2 rows without a value passed over$'
     { echo '[' && sed 's/,/,\n/g' trace.json && echo ']'; } >lines.json

@@ -39,12 +39,18 @@ within() { awk -v most="$1" -v a="$2" -v b="$3" 'BEGIN { print a, b; exit !(a !=
     is "$seven" pages < <(visits '{"host":"2001:db8::%x","method":"GET","path":"/%d","code":%d}')
     is "$seven" pages < <(visits '{"host":"pc%d.example.net","user":"-","method":"GET","path":"/%d","code":%d}')
     is "$seven" pages < <(echo host,logname,method,url,response && visits 'pc%d.example.net,-,GET,/%d,%d')
-    # If another column names the visitor, the host is the server.
-    is '1800 requests (1800 reads), 1575 distinct keys' pages < <(echo remote,host,user,method,url,status && visits '::1,www%d,-,GET,/%d,%d')
-    # If nothing tells, the result asks.
-    { echo host,url,status && visits 'pc%d,/%d,%d'; } | sim - --policies lru | grep 'about 2[0-9][0-9] different hosts. If these are visitors, '
-    # Without a method, a code can be anything.
-    is '2000 requests (2000 reads), 7 distinct keys' pages < <(echo n,url,code && visits '%d,/%d,%d')
+    # If another column names the visitor, the host is the site.
+    is '1800 requests (1800 reads), 1575 distinct keys' pages < <(echo remote,host,user,method,url,status,size &&
+        visits '::1,www%d.example.net,-,GET,/%d,%d' | awk '{ print $0 "," NR }')
+    # If nothing tells, the user must decide.
+    run -1 sim - < <(echo host,url,status && visits 'pc%d,/%d,%d')
+    [[ $output == *"--columns 'host=host', and if not, --columns 'host=-'" ]]
+    # If the first rows do not contradict the guess, the result still warns.
+    { echo host,url,status,size && visits 'pc%d.example.net,/%d,%d' | awk '{ print $0 "," NR }'; } |
+        sim - --policies lru | grep 'about 2[0-9][0-9] different hosts. If these are visitors, '
+    # Without a method, a code is the status only if its values are those of HTTP.
+    is "$seven" pages < <(echo n,url,code && visits '%d,/%d,%d')
+    is '2000 requests (2000 reads), 7 distinct keys' pages < <(echo code,url,n && visits '%d,/%d,%d' | sed 's/404$/200/')
 }
 
 # figure POLICY COLUMN: prints a column of out/report.csv for the first size.
