@@ -4,6 +4,9 @@
 
 #include "protocol/memcache_meta.h"
 #include "server/core/state.h"
+#include "server/herd/lease.h"
+#include "server/origin/findings.h"
+#include "server/origin/origins_inside.h"
 
 static const struct key_words no_words;
 
@@ -64,6 +67,16 @@ static bool is_plain_meta_set(const struct request *rq)
            (meta.mode == 'S' || meta.mode == 's');
 }
 
+/* These frequent commands have one key, and their handlers call old_value_is_gone(). */
+static bool is_checked(const struct command *c)
+{
+    if (c->flags & CMD_MEMCACHED)
+        return IS_ONE_OF(c->name, "incr", "cas", "add", "set", "ms", "ma", "decr", "replace", "append",
+                         "prepend");
+    return IS_ONE_OF(c->name, "incr", "incrby", "set", "setnx", "decr", "decrby", "incrbyfloat", "increx",
+                     "append", "getset", "setrange", "setbit");
+}
+
 /* ---- all commands ---- */
 
 static enum old_value_need need_of(const struct command *c, const struct request *rq)
@@ -90,9 +103,12 @@ struct old_values old_values_of(const struct exec *x, const struct command *comm
     enum old_value_need need = need_of(command, rq);
 
     if (need == NEEDS_NO_VALUE)
-        return (struct old_values){need, no_words};
-    return (struct old_values){need, need == NEEDS_STORED_VALUE ? keys_read_by(x, command, rq)
-                                                                : command_keys(command, rq)};
+        return (struct old_values){.need = need};
+    if (need != NEEDS_STORED_VALUE)
+        return (struct old_values){.need = need, .keys = command_keys(command, rq)};
+    if (is_checked(command))
+        return (struct old_values){.need = need, .keys = command_keys(command, rq), .is_checked = true};
+    return (struct old_values){.need = need, .keys = keys_read_by(x, command, rq)};
 }
 
 bool old_values_key(const struct exec *x, const struct command *command, const struct request *rq,
@@ -103,5 +119,26 @@ bool old_values_key(const struct exec *x, const struct command *command, const s
     if (name.data == NULL || name.len > STORE_KEY_MAX)
         return false;
     *key = name.data == room ? store_key_in(x->store, x->db, name) : exec_key(x, rq, word);
+    return true;
+}
+
+/* ---- items ---- */
+
+bool old_value_is_settled(const struct exec *x, enum old_value_need need, uint8_t state)
+{
+    bool is_memcached = x->session->dialect == DIALECT_MEMCACHE;
+
+    if (state & ITEM_PENDING) /* the client that has created such an item may fill it with `cas` */
+        return is_memcached && need == NEEDS_STORED_VALUE && lease_is_vivified(state);
+    return is_memcached || (state & ITEM_STALE) == 0;
+}
+
+bool old_value_is_gone_slow(struct exec *x, struct store_edit *edit)
+{
+    if (x->alone || (edit->found && old_value_is_settled(x, NEEDS_STORED_VALUE, edit->state)) ||
+        findings_get(x->origin_findings, &edit->key, NULL) == FINDING_ABSENT || !origins_ask(x, &edit->key))
+        return false;
+    origins_forget(x->server->origins, &edit->key);
+    store_edit_end(edit);
     return true;
 }

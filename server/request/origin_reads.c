@@ -51,14 +51,19 @@ static bool is_stale(const struct store_edit *e)
     return lease_state(e) == LEASE_STALE;
 }
 
-/* Returns true if the handler can use this item as it is. */
-static bool is_settled(const struct reading *r, uint8_t state)
+/* A closed gate does not stop the background work of other threads. So this waits for an expiry or eviction
+ * that has begun already, and prevents later evictions. Returns false if the item is gone. */
+static bool hold(struct exec *x, const struct key *key)
 {
-    bool is_memcached = r->x->session->dialect == DIALECT_MEMCACHE;
+    struct store_edit edit;
+    bool found;
 
-    if (state & ITEM_PENDING) /* the client that has created such an item may fill it with `cas` */
-        return is_memcached && r->need == NEEDS_STORED_VALUE && lease_is_vivified(state);
-    return is_memcached || (state & ITEM_STALE) == 0;
+    store_edit_begin(x->store, x->local, key, x->now, &edit);
+    own_writes_begin_with(&edit);
+    own_writes_end(x->local); /* the item stays spared, because the request has begun its own writes */
+    found = edit.found;
+    store_edit_end(&edit);
+    return found;
 }
 
 /* Returns true if the handler will get the stale value of this edit. */
@@ -262,7 +267,8 @@ static void read_key(struct reading *r, const struct key *key)
     struct store_peek peek;
     struct origin *o;
 
-    if (origins_look(x, key, &peek) && is_settled(r, peek.state)) {
+    if (origins_look(x, key, &peek) && old_value_is_settled(x, r->need, peek.state) &&
+        (!x->alone || hold(x, key))) {
         if (peek.herded)
             origins_hit(x, key, &peek);
         return;
@@ -428,11 +434,14 @@ bool origins_ready(struct exec *x, const struct command *command, const struct r
     if ((command->flags & CMD_WRITE) && takes_writes(x) && !origins_write_ready(x, command, rq))
         return false;
     old = old_values_of(x, command, rq);
-    if (old.need == NEEDS_NO_VALUE || is_malformed(command, rq) ||
-        (old.need == NEEDS_STORED_VALUE && !has_origin(x, command, rq, old.keys)))
+    if (old.need == NEEDS_NO_VALUE || is_malformed(command, rq))
         return true;
-    if (old.need == NEEDS_STORED_VALUE && !begin_alone(x, reads))
-        return false;
+    if (old.need == NEEDS_STORED_VALUE && !old.is_checked) {
+        if (!has_origin(x, command, rq, old.keys))
+            return true;
+        if (!begin_alone(x, reads))
+            return false;
+    }
     x->origin_findings = &reads->findings;
     x->restarts = reads->is_alone; /* so that it may wait */
     read_keys(&r, command, rq, old);

@@ -5,6 +5,7 @@
 #include "server/command/memcache/binary_verbs.h"
 #include "server/command/memcache/memcache.h"
 #include "server/herd/protect.h"
+#include "server/origin/old_values.h"
 
 enum { DIGITS_MAX = 20 };
 #define NEVER_MAKE UINT32_MAX /* the expiry of an increment that must not create the item */
@@ -50,6 +51,8 @@ static void store(struct exec *x, struct request *rq, const struct binary_header
     put->cas = h->cas;
     put->wants_cas = !(verb->marks & QUIET);
     exec_edit(x, rq, 1, &edit);
+    if (old_value_is_gone(x, &edit))
+        return;
     outcome = memcache_put(x, &edit, put);
     if (binary_is_set(h->opcode) && (outcome == PUT_TOO_LARGE || outcome == PUT_NO_MEMORY))
         store_edit_drop(&edit); /* other clients must not read the old value any more */
@@ -187,6 +190,8 @@ void bin_sum(struct exec *x, struct request *rq, const struct binary_header *h, 
     uint8_t *p;
 
     exec_edit(x, rq, 1, &edit);
+    if (old_value_is_gone(x, &edit))
+        return;
     if (memcache_finds(&edit))
         status = change_counter(x, &edit, h, &sum);
     else if (sum.seconds != NEVER_MAKE && !memcache_finds_typed(&edit))

@@ -12,6 +12,7 @@
 #include "server/command/delete_guard.h"
 #include "server/command/memcache/memcache_edit.h"
 #include "server/herd/protect.h"
+#include "server/origin/old_values.h"
 #include "server/store/removal_log.h"
 
 /* ---- lines ---- */
@@ -153,6 +154,8 @@ static void store(struct exec *x, const struct request *rq, enum memcache_how ho
     put.cas = line.cas;
 
     exec_edit(x, rq, 1, &edit);
+    if (old_value_is_gone(x, &edit))
+        return;
     outcome = memcache_put(x, &edit, &put);
     if (how == HOW_SET && (outcome == PUT_TOO_LARGE || outcome == PUT_NO_MEMORY))
         store_edit_drop(&edit);
@@ -306,6 +309,8 @@ static void add_to(struct exec *x, const struct request *rq, bool up)
     }
     key = exec_key(x, rq, 1);
     store_edit_begin(x->store, x->local, &key, x->now, &edit);
+    if (old_value_is_gone(x, &edit))
+        return;
     found = memcache_finds(&edit);
     if (found)
         sum = memcache_add(&edit, up, delta, 0, &result);

@@ -5,6 +5,7 @@
 #include "server/command/memcache/meta_labels.h"
 #include "server/command/memcache/meta_line.h"
 #include "server/herd/protect.h"
+#include "server/origin/old_values.h"
 
 static enum memcache_how how_of(const struct meta_request *meta)
 {
@@ -118,6 +119,8 @@ void mc_ms(struct exec *x, struct request *rq)
         put.tags = &tags;
     }
     store_edit_begin(x->store, x->local, &key, x->now, &edit);
+    if (old_value_is_gone(x, &edit))
+        return;
     outcome = run_ms(x, &key, &put, &edit);
     /* If a value could not be stored, the old one is removed, in every mode. memcached does the same. */
     if (outcome == PUT_TOO_LARGE || outcome == PUT_NO_MEMORY)

@@ -2,6 +2,7 @@
 #include "server/base/check.h"
 #include "server/command/memcache/memcache_edit.h"
 #include "server/command/memcache/meta_line.h"
+#include "server/origin/old_values.h"
 
 /* The result of an ma, for its reply. */
 struct ma_result {
@@ -44,12 +45,15 @@ static void change_number(struct exec *x, const struct meta_request *meta, bool 
     result->status = sum == SUM_DONE ? MA_DONE : sum == SUM_NOT_A_NUMBER ? MA_NOT_A_NUMBER : MA_NO_MEMORY;
 }
 
-static void run_ma(struct exec *x, const struct key *key, const struct meta_request *meta, bool up,
+/* Returns false if the request has to begin again. */
+static bool run_ma(struct exec *x, const struct key *key, const struct meta_request *meta, bool up,
                    struct ma_result *result)
 {
     struct store_edit edit;
 
     store_edit_begin(x->store, x->local, key, x->now, &edit);
+    if (old_value_is_gone(x, &edit))
+        return false;
     if (memcache_finds(&edit))
         change_number(x, meta, up, &edit, result);
     else if (meta->has_vivify && !memcache_finds_typed(&edit))
@@ -59,6 +63,7 @@ static void run_ma(struct exec *x, const struct key *key, const struct meta_requ
     if (result->status == MA_DONE && meta_wants(meta, 'c'))
         result->cas = store_edit_cas(&edit);
     store_edit_end(&edit);
+    return true;
 }
 
 static void reply_ma(struct exec *x, const struct meta_request *meta, const struct ma_result *result)
@@ -108,7 +113,8 @@ void mc_ma(struct exec *x, struct request *rq)
         return;
     up = meta.mode != 'D' && meta.mode != '-';
     key = meta_key_of(x, rq, &meta);
-    run_ma(x, &key, &meta, up, &result);
+    if (!run_ma(x, &key, &meta, up, &result))
+        return;
     count_ma(x, up, &result);
     switch (result.status) {
     case MA_DONE:

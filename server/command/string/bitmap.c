@@ -6,6 +6,7 @@
 #include "server/base/check.h"
 #include "server/base/racy.h"
 #include "server/command/handlers.h"
+#include "server/origin/old_values.h"
 
 bool read_bit_number(struct exec *x, struct slice word, unsigned width, uint64_t *bit)
 {
@@ -82,7 +83,7 @@ void cmd_setbit(struct exec *x, struct request *rq)
         return;
     }
     exec_edit(x, rq, 1, &edit);
-    if (refuse_typed(x, &edit))
+    if (old_value_is_gone(x, &edit) || refuse_typed(x, &edit))
         return;
     status = set_bit(&edit, number, word.data[0] == '1', &before);
     store_edit_end(&edit);

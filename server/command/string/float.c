@@ -3,6 +3,7 @@
 
 #include "server/command/handlers.h"
 #include "server/command/value.h"
+#include "server/origin/old_values.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -69,7 +70,7 @@ void cmd_incrbyfloat(struct exec *x, struct request *rq)
     struct slice sum;
 
     exec_edit(x, rq, 1, &edit);
-    if (refuse_typed(x, &edit))
+    if (old_value_is_gone(x, &edit) || refuse_typed(x, &edit))
         return;
     sum = (struct slice){(uint8_t *)text, add(x, &edit, rq->argv[2], text)};
     if (sum.len == 0) {

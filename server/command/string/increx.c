@@ -10,6 +10,7 @@
 #include "server/command/handlers.h"
 #include "server/command/string/float.h"
 #include "server/command/string/value_options.h"
+#include "server/origin/old_values.h"
 
 struct limits {
     struct slice low, high; /* if `data` is NULL, the client gave no limit */
@@ -224,7 +225,7 @@ void cmd_increx(struct exec *x, struct request *rq)
     if (!read_increase(x, rq, &inc))
         return;
     exec_edit(x, rq, 1, &edit);
-    if (refuse_typed(x, &edit))
+    if (old_value_is_gone(x, &edit) || refuse_typed(x, &edit))
         return;
     old = edit_shows(&edit) ? store_edit_value(&edit) : (struct slice){NULL, 0};
     wrong = inc.by_float ? add_float(&inc, old, &sum) : add_integer(&inc, old, &sum);

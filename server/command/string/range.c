@@ -1,6 +1,7 @@
 /* range.c - GETRANGE, SUBSTR, SETRANGE and APPEND: read and write parts of a value. */
 #include "server/command/handlers.h"
 #include "server/command/value.h"
+#include "server/origin/old_values.h"
 
 /* ---- reading ---- */
 
@@ -102,7 +103,7 @@ void cmd_setrange(struct exec *x, struct request *rq)
     if (bytes.len > 0 && !value_length_ok(x, (uint64_t)offset, bytes.len))
         return;
     exec_edit(x, rq, 1, &edit);
-    if (refuse_typed(x, &edit))
+    if (old_value_is_gone(x, &edit) || refuse_typed(x, &edit))
         return;
     if (bytes.len > 0) /* an empty string changes nothing, not even the length */
         status = store_edit_write(&edit, (size_t)offset, bytes);
@@ -127,7 +128,7 @@ void cmd_append(struct exec *x, struct request *rq)
     size_t len;
 
     exec_edit(x, rq, 1, &edit);
-    if (refuse_typed(x, &edit))
+    if (old_value_is_gone(x, &edit) || refuse_typed(x, &edit))
         return;
     if (!value_length_ok(x, edit_value(&edit).len, rq->argv[2].len)) {
         store_edit_end(&edit);

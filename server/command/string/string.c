@@ -20,6 +20,7 @@
 #include "server/command/value.h"
 #include "server/herd/loads/reload.h"
 #include "server/herd/refresh.h"
+#include "server/origin/old_values.h"
 #include "server/store/eviction/own_writes.h"
 
 /* ---- reading ---- */
@@ -133,6 +134,8 @@ static void set_carefully(struct exec *x, const struct key *key, struct slice va
     bool holds, replaces;
 
     store_edit_begin(x->store, x->local, key, x->now, &edit);
+    if (old_value_is_gone(x, &edit))
+        return;
     if ((options->get || options->when >= IF_EQUAL) && refuse_typed(x, &edit))
         return;
     replaces = options->when == IF_ABSENT && refresh_runs(x, &edit);
@@ -216,6 +219,8 @@ void cmd_setnx(struct exec *x, struct request *rq)
     bool stored = false;
 
     exec_edit(x, rq, 1, &edit);
+    if (old_value_is_gone(x, &edit))
+        return;
     if (edit_exists(&edit) && !refresh_runs(x, &edit))
         protect_came(x, &edit, &item);
     else if ((stored = protect_is_late(x, &edit, &item, false) == PROTECT_IN_TIME))
@@ -396,7 +401,7 @@ static void add_to_number(struct exec *x, struct request *rq, int64_t amount)
     uint8_t text[20];
 
     exec_edit(x, rq, 1, &edit);
-    if (refuse_typed(x, &edit))
+    if (old_value_is_gone(x, &edit) || refuse_typed(x, &edit))
         return;
     if (edit_shows(&edit) && !slice_to_i64(store_edit_value(&edit), &number)) {
         store_edit_end(&edit);

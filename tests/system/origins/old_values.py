@@ -38,6 +38,9 @@ metaget <a>; lease-set <a> 9 0 0 1|1; lease-get <a>"""
 STORE, SUM = bytes(8), struct.pack(">QQI", 1, 0, 0)
 PACKETS = [(0x00, b"", b"", 0), (0x01, STORE, b"1", 1), (0x02, STORE, b"1", 0), (0x03, STORE, b"1", 0), (0x04, b"", b"", 1),
            (0x05, SUM, b"", 0), (0x06, SUM, b"", 0), (0x0e, b"", b"1", 0), (0x0f, b"", b"1", 0), (0x1d, bytes(4), b"", 0)]
+KEEPS_VALUE = {"EXISTS key": 1, "STRLEN key": 1, "INCRBY key 0": 5, "INCRBYFLOAT key 0": b"5", "APPEND key ": 1, "SETNX key 1": 0,
+               "SET key 1 NX": None, "GETSET key 5": b"5", "SETRANGE key 0 ": 1, "SETBIT key 2 1": 1, "RENAMENX key key": 0}
+LINES_KEEPING_VALUE = {"incr key 0": b"5", "ma key D0": b"HD", "add key 0 0 1\r\n1": b"NOT_STORED", "ms key 1 ME\r\n1": b"NS"}
 CALL = "return redis.pcall(unpack(ARGV))"
 numbers = itertools.count()
 
@@ -237,12 +240,15 @@ def with_deletes():
                 client.pipeline([["DEL", "key"]] + [["PING"]] * 200)
 
         deleters = [threading.Thread(target=delete, args=[Client(node.port)]) for _ in range(2)]
-        client = Client(node.port)
+        client, memcached = Client(node.port), MemcachedClient(node.memcache_port)
         for thread in deleters:
             thread.start()
         try:
-            for words, wanted in [(["EXISTS", "key"], 1), (["STRLEN", "key"], 1), (["INCRBY", "key", 0], 5)] * 10:
-                assert set(client.pipeline([words] * 2000)) == {wanted}, words
+            for example, wanted in list(KEEPS_VALUE.items()) * 3:
+                assert set(client.pipeline([example.split(" ")] * 2000)) == {wanted}, example
+            for example, wanted in list(LINES_KEEPING_VALUE.items()) * 3:
+                replies = memcached.exchange(f"{example}\r\n".encode() * 2000 + b"mn\r\n", b"MN\r\n")
+                assert set(replies.split()) == {wanted, b"MN"}, example
         finally:
             done.set()
             for thread in deleters:
