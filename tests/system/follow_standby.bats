@@ -125,3 +125,30 @@ confirm() { is t sql "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE 
     kill -INT "$first"
     return "$result"
 }
+
+# bats test_tags=extended
+@test "the command waits for an open transaction at its start, but not for a server that hangs meanwhile" {
+    start_node
+    local copy=$BATS_FILE_TMPDIR/other first second pids result=0
+
+    second=$(free_port)
+    postgres_stop
+    cp -a "$POSTGRES_DATA" "$copy"
+    postgres_start -c log_connections=on
+    first=$POSTGRES
+    STARTED+=("$first")
+    POSTGRES_DATA=$copy POSTGRES_PORT=$second postgres_start
+    sql "BEGIN" "INSERT INTO products VALUES (1, 1, '')" "SELECT pg_sleep(600)" >/dev/null 2>&1 3>&- &
+    eventually is 1 sql "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'"
+    URL="postgres://cache@127.0.0.1:$POSTGRES_PORT,127.0.0.1:$second/shop?connect_timeout=2" run_follow
+    eventually grep 'only when all transactions have ended' "$FOLLOWED"
+    eventually grep 'application_name=corral follow probe' "$POSTGRES_DATA/log"
+    is 1 sql "SELECT count(*) FROM pg_replication_slots"
+
+    mapfile -t pids < <(ps -o pid= --ppid "$first")
+    freeze "$first" "${pids[@]}"
+    eventually follows 1 && grep "127.0.0.1:$POSTGRES_PORT does not answer" "$FOLLOWED" || result=1
+    kill -CONT "$first" "${pids[@]}" || true # the process of a probe may have ended
+    kill -INT "$first"
+    return "$result"
+}

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "server/base/clock.h"
@@ -13,10 +14,11 @@
 #include "server/base/process/secret_file.h"
 #include "server/groups/age_limits.h"
 #include "server/tool/follow/all_nodes.h"
+#include "server/tool/follow/hosts.h"
 #include "server/tool/follow/rounds.h"
 #include "server/tool/follow/visibility.h"
 
-enum { RULES_MAX = 200, RETRY_MS = 500, TURN_MS = 20, TROUBLE_MS = 1000 };
+enum { RULES_MAX = 200, RETRY_MS = 500, TURN_MS = 20, TROUBLE_MS = 1000, PROBE_MS = 2000 };
 
 static struct rule rules[RULES_MAX];
 static struct followed followed = {.rules = rules};
@@ -28,13 +30,14 @@ static char id[NODES_ID_MAX + 1]; /* the host and the random name, for operators
 
 /* ---- messages ---- */
 
-static bool began;    /* following has worked once, so later errors do not end the program */
-static char *trouble; /* what was printed last; NULL if all is well */
+static bool began;        /* following has worked once, so later errors do not end the program */
+static char *trouble;     /* what was printed last; NULL if all is well */
+static bool has_given_up; /* the server hangs, so the command breaks its connections itself */
 
 /* Prints a trouble when it begins, not again and again. */
 static void say_trouble(const char *text)
 {
-    if (trouble != NULL && strcmp(text, trouble) == 0)
+    if (has_given_up || (trouble != NULL && strcmp(text, trouble) == 0))
         return;
     free(trouble);
     trouble = strdup(text);
@@ -60,6 +63,8 @@ static int queries = -1;   /* the socket of the connection for queries */
 static int snapshots = -1; /* that of visibility.h */
 static PGconn *opens;      /* the same connection, while the one that reads the log is opened */
 static int64_t opens_since_ms;
+static PGconn *starts; /* the same connection, until the rounds begin */
+static int64_t answered_ms;
 
 static void look_for_delay(void)
 {
@@ -73,6 +78,30 @@ static void look_for_delay(void)
         say_trouble(text);
 }
 
+/* The queries at the start have no time limit, because they may wait for locks and open transactions. But
+ * meanwhile, the server must accept new connections. */
+static void look_for_hang(void)
+{
+    PGconn *conn = starts, *opening = opens, *probe;
+    struct postgres_error e;
+    struct host host;
+
+    if (conn == NULL || clock_steady().ms - answered_ms < PROBE_MS)
+        return;
+    host = host_in_use(conn);
+    starts = opens = NULL; /* connecting comes here again */
+    if ((probe = postgres_connect_host(followed.url, &host, &e)) != NULL) {
+        pq.finish(probe);
+    } else if (e.state[0] == '\0') { /* an error from the server is an answer, too */
+        say_trouble(e.text);
+        has_given_up = true;
+        return;
+    }
+    starts = conn;
+    opens = opening;
+    answered_ms = clock_steady().ms;
+}
+
 /* Does all work with the nodes, and waits until the socket is ready, or for a moment. */
 static void turn(int fd, short events)
 {
@@ -81,6 +110,9 @@ static void turn(int fd, short events)
 
     nodes_turn();
     look_for_delay();
+    look_for_hang();
+    if (has_given_up)
+        shutdown(fd, SHUT_RDWR);
     poll(fds, 3 + nodes_polled(fds + 3), TURN_MS);
 }
 
@@ -118,6 +150,9 @@ static bool read_changes(struct rounds *rounds, struct row_changes *changes, str
      * nodes do this themselves, if no other command has read the changes. */
     if (limit.max_age_ms == 0 && !visibility_drop_all(visibility, e))
         return true;
+    if (has_given_up)
+        return true;
+    starts = NULL;
     if (began)
         say_well(database);
     while ((result = row_changes_turn(changes, e)) != CHANGES_LOST && rounds_turn(rounds, changes, e)) {
@@ -204,7 +239,11 @@ static bool follow(void)
         return !hopeless;
     }
     queries = pq.socket(conn);
-    hopeless = !follow_with(conn);
+    starts = conn;
+    answered_ms = clock_steady().ms;
+    hopeless = !follow_with(conn) && !has_given_up;
+    has_given_up = false;
+    starts = NULL;
     queries = -1;
     pq.finish(conn);
     return !hopeless;
