@@ -247,7 +247,7 @@ fill_old()
 @test "a source is a URL, and may name one database" {
     old SET a 1
     old -n 2 SET b 1
-    is "1 keys copied, 0 were here already" corral import "redis://made-up@127.0.0.1:$OLD/2"
+    is "1 keys copied, 0 were here already" corral import "redis://made-up:@127.0.0.1:$OLD/2"
     is 1 cli -n 2 GET b
     is "1 keys copied, 1 were here already" corral import "valkey://127.0.0.1:$OLD/"
     run corral import dump.rdb

@@ -107,7 +107,8 @@ def relay(listener, port, tool, half_way):
 def disturb(port, how, corral, file):
     ask, listener = Client(port), socket.create_server(("127.0.0.1", 0))
     ask("FLUSHALL")
-    tool = subprocess.Popen([corral, "-p", str(listener.getsockname()[1]), "restore", file], stderr=subprocess.PIPE)
+    tool = subprocess.Popen([corral, "-p", str(listener.getsockname()[1]), "restore", file, "--show-keys=*"],
+                            stderr=subprocess.PIPE)
 
     def half_way():
         [temporary] = ask("KEYS", "*")
