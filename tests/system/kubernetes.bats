@@ -265,6 +265,7 @@ replicas=4,voters=5|five voters need five pods
 replicas=5,voters=4|voters
 appendonly=true,persistence.enabled=true,keep={a*}|appendonly needs replicas: 1
 appendonly=true,replicas=1,keep={a*}|persistence.enabled
+appendonly=true,replicas=1,persistence.enabled=true,config=maxmemory-policy volatile-lru|either keep or
 standby=yes,replicas=1|standby needs
 tls.enabled=true|needs either
 tls.secret=mine|tls.enabled is false
@@ -275,6 +276,12 @@ backup.enabled=true,keep={a*}|backup.volume must outlive
 $BACKUPS,keep={a*},password.secret=mine,password.key=a.conf|Set backup.password.secret
 $BACKUPS,keep={a*},backup.schedule=0 3 * * 0|raise backup.maxAgeSeconds
 END
+}
+
+@test "with noeviction, the chart needs no keep for backups and appendonly" {
+    wants helm
+    render --set "$BACKUPS,config=maxmemory-policy noeviction" | grep '^kind: CronJob'
+    render --set 'replicas=1,appendonly=true,persistence.enabled=true,config=maxmemory-policy noeviction' | grep 'appendonly yes'
 }
 
 @test "the alerts of the chart are valid, and see only the nodes of their release" {

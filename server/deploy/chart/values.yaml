@@ -40,12 +40,13 @@ clusterKey:
   secret: ""
   key: cluster.key
 
-# Keys that are never evicted, for example ["session:*", "db:1"].
+# Keys that are never evicted, for example ["session:*", "db:1"]. To keep all keys, leave it empty, and
+# write "maxmemory-policy noeviction" in config.
 keep: []
 # Keys that have a replica at another node: no, kept, yes for all, or a list of patterns. Kept keys are
 # then replicated synchronously, to survive the crash of one pod. Other keys are copied in the background.
 standby: "no"
-# A single node writes each change of a kept key to its volume. This needs replicas: 1, keep and persistence.
+# A single node writes each change of a kept key to its volume. This needs replicas: 1, kept keys and persistence.
 appendonly: false
 appendfsync: ""
 # Further lines of the configuration. docs/OPTIONS.md has all options.
@@ -59,7 +60,7 @@ persistence:
   size: 8Gi
   storageClass: ""
 
-# A CronJob that writes the kept keys of all nodes into one file. This needs keep.
+# A CronJob that writes the kept keys of all nodes into one file. Cache keys are not backed up.
 backup:
   enabled: false
   schedule: "17 3 * * *"

@@ -72,13 +72,19 @@ replica: 26479
 {{- end -}}
 {{- end -}}
 
+{{/* Not empty if the nodes may have kept keys. The chart cannot read included files. */}}
+{{- define "corral.mayKeepKeys" -}}
+{{- $selects := "(?mi)^[ \t]*((keep|include)[ \t]|maxmemory-policy[ \t]+[\"']?noeviction)" }}
+{{- if or .Values.keep (regexMatch $selects .Values.config) (hasSuffix ".conf" .Values.password.key) }}true{{ end }}
+{{- end -}}
+
 {{- define "corral.checkBackups" -}}
 {{- $backup := .Values.backup }}
 {{- if not $backup.schedule }}
 {{- fail "backup lacks its defaults. Upgrade with --reset-then-reuse-values instead of --reuse-values" }}
 {{- end }}
-{{- if not (or .Values.keep (regexMatch "(?m)^ *(keep|include) " .Values.config) (hasSuffix ".conf" .Values.password.key)) }}
-{{- fail "backup.enabled needs keep, because a backup has only kept keys" }}
+{{- if not (include "corral.mayKeepKeys" .) }}
+{{- fail "backup.enabled needs keep, or maxmemory-policy noeviction in config, because a backup has only kept keys" }}
 {{- end }}
 {{- if or (not $backup.volume) (hasKey $backup.volume "emptyDir") (hasKey $backup.volume "ephemeral") }}
 {{- fail "backup.volume must outlive the job, for example backup.volume.persistentVolumeClaim.claimName=corral-backups" }}
@@ -110,8 +116,8 @@ replica: 26479
 {{- if and (lt (int .Values.replicas) 5) (has "5" (list (include "corral.voters" .) (include "corral.installedVoters" .))) }}
 {{- fail "replicas: five voters need five pods. To run fewer, first upgrade with replicas=5 and voters=3, and wait until corral status shows three voters" }}
 {{- end }}
-{{- if and .Values.appendonly (or $isCluster (not .Values.keep) (not .Values.persistence.enabled)) }}
-{{- fail "appendonly needs replicas: 1, keep and persistence.enabled. In a cluster, use standby" }}
+{{- if and .Values.appendonly (or $isCluster (not (include "corral.mayKeepKeys" .)) (not .Values.persistence.enabled)) }}
+{{- fail "appendonly needs replicas: 1, persistence.enabled, and either keep or maxmemory-policy noeviction in config. In a cluster, use standby" }}
 {{- end }}
 {{- if and (not $isCluster) (ne (include "corral.standby" .) "no") }}
 {{- fail "standby needs at least 3 replicas" }}
