@@ -146,7 +146,7 @@ const char *options_against_min_replicas(const struct options *o)
 
 bool options_are_for_redis(const struct options *o)
 {
-    if (o->replaces_redis || strstr(o->dbfilename, ".rdb") != NULL)
+    if (o->replaces_redis || o->accept_redis_conf || strstr(o->dbfilename, ".rdb") != NULL)
         return true;
     for (size_t i = 0; i < OPTIONS_REDIS; i++) {
         if (o->redis[i] != NULL)

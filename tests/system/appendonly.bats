@@ -343,8 +343,8 @@ fill() # PREFIX
     does_not_start "Add the line keep" --keep ''
     does_not_start "not for nodes of a cluster" --cluster-enabled yes
     does_not_start "cannot go to dir" --dir "$DIR/missing"
-    start --accept-redis-conf --keep ''
-    grep 'warning event=appendonly_ignored .* keep \* for all keys' "$LOG"
+    start --accept-redis-conf --keep '' --maxmemory-policy allkeys-lru
+    grep 'warning event=appendonly_ignored .* the option keep names none' "$LOG"
     stop_node
     start --accept-redis-conf --dir "$DIR/missing"
     is $'appendonly\nno' cli CONFIG GET appendonly

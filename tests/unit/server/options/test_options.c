@@ -667,6 +667,8 @@ static void a_configuration_for_redis_gets_its_default_policy(void **state)
     expect_lines("maxmemory 1gb\n", "maxmemory-policy", "allkeys-adaptive", NULL);
     expect_lines(FOR_REDIS "cluster-enabled no\nappendonly yes\n", "appendonly", "yes",
                  "So the policy is noeviction");
+    expect_lines("maxmemory 1gb\ncluster-enabled no\nappendonly yes\naccept-redis-conf yes\n", "appendonly",
+                 "yes", "So the policy is noeviction");
 #undef FOR_REDIS
 }
 
