@@ -118,6 +118,23 @@ static void wait(struct exec *x, const struct command *command, const struct req
         look_once_more(x, rq, w);
 }
 
+bool blocking_must_see_keys(const struct exec *x, const struct command *command, const struct request *rq)
+{
+    return x->session->pop == NULL && request_names_unevictable_key(x, command, rq);
+}
+
+/* CLIENT UNBLOCK or a shutdown ends the wait early, which says nothing about the keys. */
+static void time_out(struct exec *x, const struct request *rq)
+{
+    instant until = x->session->park_until;
+
+    if (until.ms != 0 && !is_before(x->steady, until) &&
+        blocking_must_see_keys(x, command_find(rq->argv[0]), rq))
+        reply_error(x, "CLUSTERDOWN a node that has keys of the request does not answer; nothing was done");
+    else
+        reply_null_array(x);
+}
+
 void take_or_wait(struct exec *x, const struct request *rq, const struct waiting *w)
 {
     const struct blocked_pop *pop = x->session->pop;
@@ -133,7 +150,7 @@ void take_or_wait(struct exec *x, const struct request *rq, const struct waiting
     } else if (exec_outcome(x) == PARK_UNBLOCKED)
         reply_error(x, "UNBLOCKED client unblocked via CLIENT UNBLOCK");
     else if (exec_outcome(x) == PARK_TIMED_OUT)
-        reply_null_array(x);
+        time_out(x, rq);
     else if (x->for_waiting_client)
         (void)w->take(x, rq, w->wish);
     else if (!exec_may_park(x) || x->scripted) {

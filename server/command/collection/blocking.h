@@ -28,6 +28,9 @@ struct waiting {
 };
 /* Replies to the request at once if a key has something for it. Otherwise, lets it wait. */
 void take_or_wait(struct exec *x, const struct request *rq, const struct waiting *waiting);
+/* Returns true if the request must not time out yet: it has not looked at its keys, and one of them may be
+ * unevictable. If its time ends while it waits for them, it gets an error, because they may have elements. */
+bool blocking_must_see_keys(const struct exec *x, const struct command *command, const struct request *rq);
 
 /* Serves the waiting clients whose keys have got new elements. The caller must run alone, and calls this only
  * if x->turn_bytes is 0. */

@@ -49,11 +49,10 @@ static span max_wait(struct exec *x, const struct command *c, const struct reque
     struct sources sources = {x->worker, true};
     int64_t ms, earlier = earlier_limit_ms(x, usual);
 
-    if (wait_is_wanted(c, rq))
-        return wait_for_keys(c, rq, usual);
     keys_each(x, c, rq, check_source, &sources);
     ms = usual.ms + (sources.work ? option_live(x->options, cluster_busy_timeout) : 0);
-    return (span){ms > earlier ? ms : earlier};
+    ms = ms > earlier ? ms : earlier;
+    return wait_is_wanted(c, rq) ? wait_for_keys(x, c, rq, usual, (span){ms}) : (span){ms};
 }
 
 static enum handover_key worse(enum handover_key a, enum handover_key b)

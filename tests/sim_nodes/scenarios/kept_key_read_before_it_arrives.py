@@ -16,5 +16,5 @@ def play(s):
     with s.cut([4], [1]):
         kept_reads.all_fail(s, 4, kept, cached, "{%s}:other" % cached)
         assert s.ask(4, "GET", cached) is None
-        assert s.ask(4, "XREADGROUP", "GROUP", "g", "c", "BLOCK", 100, "STREAMS", kept, ">") is None
+        assert s.ask(4, "BLPOP", cached, 0.1) is None
     s.until_agreed(moving=True)

@@ -229,7 +229,7 @@ static void joint_wait(struct exec *x, const struct command *c, const struct req
     span most;
 
     if (wait_is_wanted(c, rq)) {
-        most = wait_for_keys(c, rq, (span){JOINT_CONNECT_MS});
+        most = wait_for_keys(x, c, rq, (span){JOINT_CONNECT_MS}, max_wait_of(x, c, rq));
     } else {
         exec_extend_after_fill(x);
         most = max_wait_of(x, c, rq);

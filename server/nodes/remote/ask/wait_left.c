@@ -4,8 +4,10 @@
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "server/core/blocked_pops.h"
+#include "server/command/collection/blocking.h"
 #include "server/command/string/float.h"
 
 /* Returns the index of the word with the timeout, or 0. */
@@ -38,10 +40,24 @@ bool wait_is_wanted(const struct command *c, const struct request *rq)
     return word_of(c, rq) != 0 && (c->writes != WRITES_TIME || timeout_of(c, rq).ms != 0);
 }
 
-span wait_for_keys(const struct command *c, const struct request *rq, span least)
+/* Returns how long the request has waited if it has just come from another node, otherwise 0. */
+static int64_t waited_elsewhere_ms(const struct exec *x)
+{
+    const struct session *s = x->session;
+
+    if (s->outcome == PARK_FRESH)
+        return x->waits_since.ms != 0 ? since(x->steady, x->waits_since).ms : 0;
+    return s->park_until.ms == 0 ? since(x->steady, s->parked_first).ms : 0;
+}
+
+span wait_for_keys(const struct exec *x, const struct command *c, const struct request *rq, span least,
+                   span before_error)
 {
     span timeout = timeout_of(c, rq);
+    int64_t waited_ms = waited_elsewhere_ms(x), usual_ms = option_live(x->options, cluster_forward_timeout);
 
+    if (blocking_must_see_keys(x, c, rq))
+        least.ms = waited_ms > 0 ? MAX(before_error.ms, waited_ms + usual_ms) : before_error.ms;
     return timeout.ms != 0 && timeout.ms < least.ms ? least : timeout;
 }
 

@@ -10,8 +10,11 @@
 /* Returns true if the request has asked to wait. XREAD without BLOCK and GETLEASE with WAIT 0 have not. */
 bool wait_is_wanted(const struct command *command, const struct request *rq);
 /* Returns how long such a request waits for keys that are on their way to this node, counted from its
- * start: its timeout, but at least `least`, because the keys may have elements. 0 ms: there is no limit. */
-span wait_for_keys(const struct command *command, const struct request *rq, span least);
+ * start: its timeout, but at least `least`, because the keys may have elements. 0 ms: there is no limit.
+ * If the wait would end with an error (blocking_must_see_keys()), the minimum is `before_error` instead,
+ * which is the limit for other requests. */
+span wait_for_keys(const struct exec *x, const struct command *command, const struct request *rq, span least,
+                   span before_error);
 
 /* The request with the time that is left. It is valid until wait_left_end(). */
 struct wait_left {

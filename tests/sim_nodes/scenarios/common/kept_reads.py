@@ -10,7 +10,9 @@ RESP = ["GET K", "EXISTS K", "TTL K", "TYPE K", "STRLEN K", "DUMP K", "HGETALL K
         "GETLEASE K WAIT 100", "MGET K", "MGET C K", "MGET L K", "EXISTS L K", "SUNION L K",
         "EVAL_RO return(redis.call('GET',KEYS[1])) 1 K", "EVAL_RO return(redis.call('GET',ARGV[1])) 1 C K",
         "EVAL_RO return(redis.call('GET',ARGV[1])) 0 K", "MULTI; GET K; EXEC", "MULTI; GET L; GET K; EXEC",
-        "MULTI; MGET L K; EXEC", "MULTI; GET L; MGET C K; EXEC"]
+        "MULTI; MGET L K; EXEC", "MULTI; GET L; MGET C K; EXEC", "BLPOP K 0.1", "BRPOP L K 0.1",
+        "BLMOVE K L LEFT LEFT 0.1", "BZMPOP 0.1 1 K MIN", "XREAD BLOCK 100 STREAMS K 0",
+        "XREADGROUP GROUP g c BLOCK 100 STREAMS K >"]
 TEXT = ["get K", "gets L K", "get K noreply", "gat 0 L K", "mg K v", "mg K v q", "mg B b v", "me K"]
 
 
