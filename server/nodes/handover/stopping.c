@@ -146,6 +146,6 @@ void stopping_set_guests_aside(struct server *server)
 
     joint_keys_dismiss(server->joint_keys, include_guest, &keys, NULL);
     (void)notes_select(server->notes, NOTE_GUEST, include_noted, &keys, SIZE_MAX, &none);
-    if (memchr(keys.granules, true, sizeof keys.granules) != NULL)
+    if (memchr(keys.granules, 1, sizeof keys.granules) != NULL)
         (void)aside_begin(control_losses(server), &keys);
 }

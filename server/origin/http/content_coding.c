@@ -166,6 +166,7 @@ static enum decoded read_frames(ZSTD_DCtx *context, ZSTD_inBuffer *in, struct pl
 
 static enum decoded decode_zstd(struct slice in, struct plain *p)
 {
+    ZSTD_inBuffer frames = {in.data, in.len, 0};
     ZSTD_DCtx *context;
     enum decoded result;
 
@@ -173,7 +174,7 @@ static enum decoded decode_zstd(struct slice in, struct plain *p)
         return DECODED_UNSUPPORTED;
     if ((context = zstd.begin()) == NULL)
         return DECODED_NO_MEMORY;
-    result = read_frames(context, &(ZSTD_inBuffer){in.data, in.len, 0}, p);
+    result = read_frames(context, &frames, p);
     zstd.end(context);
     return result;
 }
