@@ -15,6 +15,7 @@
 #include "server/command/appearance.h"
 #include "server/command/handlers.h"
 #include "server/command/walk.h"
+#include "server/nodes/control/cluster_report.h"
 #include "server/nodes/control/consistency.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
@@ -261,7 +262,7 @@ static void cluster_info(struct exec *x, struct request *rq)
                  "total_cluster_links_buffer_limit_exceeded:0\r\n"
                  "cluster_consistency:%s\r\ncluster_seats:%u\r\ncluster_seats_answering:%u\r\n"
                  "cluster_advice:%s\r\n",
-                 slots == SLOTS ? "ok" : "fail", slots, slots,
+                 r == NULL || cluster_is_whole(x->server) ? "ok" : "fail", slots, slots,
                  status.members[MEMBER_ALIVE] + status.members[MEMBER_SUSPECT] + status.members[MEMBER_DEAD],
                  nodes, epoch, epoch, status.transport.datagrams_out, status.transport.datagrams_in,
                  consistency_promise(&status.voters), status.voters.voters, status.voters.answering, advice);

@@ -305,18 +305,24 @@ static void look_at_batch(struct worker *w, unsigned done, uint64_t ns)
     slow_requests_add_batch(&w->exec, first, done > 0 ? done - 1 : 0, ns);
 }
 
-/* Lets the handler reply with a miss, because forward_void() has selected an empty database. The stages are
- * left out, because they would ask the node that serves the key now, and wait for it. */
-static void run_as_miss(struct exec *x, struct entry *e)
+/* For a request of a void batch. The stages are left out, because they would ask the node that serves the key
+ * now, and wait for it. */
+static void run_again(struct exec *x, struct entry *e)
 {
-    size_t mark = out_mark(x->out), pins = x->out->pins_len;
-
     if (x->session->dialect == DIALECT_MEMCACHE)
         memcached_run(x, e);
     else if (is_valid(x, e))
         command_run(x, e->command, &e->request);
     else
         refuse(x, e);
+}
+
+/* Lets the handler reply with a miss, because forward_void() has selected an empty database. */
+static void run_as_miss(struct exec *x, struct entry *e)
+{
+    size_t mark = out_mark(x->out), pins = x->out->pins_len;
+
+    run_again(x, e);
     refuse_turned_away(x, &e->request, mark, pins);
 }
 
@@ -344,6 +350,39 @@ static unsigned reply_context(const struct session *s)
     return (unsigned)s->db << 2 | (unsigned)(s->resp == 3) << 1 | (unsigned)is_answered_plainly(s);
 }
 
+/* Returns true if the reply needs no serving lease, because the request concerns only this node or the
+ * session. */
+static bool is_keyless(const struct entry *e)
+{
+    const struct command *c = e->status == PARSE_DONE ? e->command : NULL;
+
+    if (c == NULL || !command_arity_ok(c->arity, e->request.argc))
+        return false;
+    c = command_row(c, &e->request);
+    return c->asks == ASK_BY_KEYS && c->handler != cmd_wait && c->handler != cmd_waitaof &&
+           !(command_flags(c, &e->request) & (CMD_READONLY | CMD_WRITE | CMD_PUBSUB | CMD_EXCLUSIVE)) &&
+           keys_count(command_keys(c, &e->request)) == 0;
+}
+
+static bool are_keyless(const struct batch *b, unsigned first, unsigned end)
+{
+    unsigned i = first;
+
+    while (i < end && is_keyless(&b->entries[i]))
+        i++;
+    return i == end && first < end;
+}
+
+/* Returns true for a keyless request that changes nothing. Clients put those between reads, for example
+ * memcached's noop behind quiet gets. */
+static bool may_run_twice(const struct exec *x, const struct entry *e)
+{
+    if (!is_keyless(e) || (x->session->dialect == DIALECT_MEMCACHE && memcached_is_stranger(x)))
+        return false;
+    return (e->command->flags & CMD_PASSABLE) || e->command->handler == cmd_info ||
+           e->command->handler == cmd_time || strcmp(e->command->name, "version") == 0;
+}
+
 /* Replaces the replies of a void batch. None of them has been sent. The first one ends at `first_end`, which
  * is 0 if that is unknown. The end of the leases wakes all waiting requests, and their errors must stay:
  * most of those with several keys could not get another reply. `context` is the reply_context() in which the
@@ -357,6 +396,8 @@ static void replace_answers(struct worker *w, unsigned done, size_t mark, size_t
     bool may_run_again = is_answered_plainly(x->session) && reply_context(x->session) == context;
 
     queue_void(x->session);
+    if (are_keyless(w->batch, keeps_first, done))
+        return;
     session_end_producer(x->session);
     out_cut(x->out, keeps_first ? first_end : mark, pins);
     x->session->parked = PARK_NOT;
@@ -368,6 +409,10 @@ static void replace_answers(struct worker *w, unsigned done, size_t mark, size_t
         if ((x->session->modes & SESSION_LIMITED) && e->status == PARSE_DONE && e->command != NULL &&
             !permit(x, e->command, &e->request))
             continue; /* permit() has replied with an error about missing rights, as before */
+        if (may_run_again && may_run_twice(x, e)) {
+            run_again(x, e);
+            continue;
+        }
         switch (may_run_again ? forward_void(x, e) : FORWARD_HERE) {
         case FORWARD_MISS: run_as_miss(x, e); break;
         case FORWARD_DONE: break;

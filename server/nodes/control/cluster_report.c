@@ -198,7 +198,8 @@ bool cluster_line(struct server *server, size_t i, char *line, size_t len)
 bool cluster_is_whole(struct server *server)
 {
     const struct routes *routes = routes_pin_current(server);
-    bool whole = routes != NULL;
+    /* A node that wakes up still has its old routes for a moment. */
+    bool whole = routes != NULL && !serving_is_over(&server->serving, serving_term(&server->serving));
 
     for (unsigned slot = 0; whole && slot < SLOTS; slot++)
         whole = routes_holder(routes, slot) != ROUTE_NOBODY;

@@ -13,7 +13,7 @@ def play(s):
     client.send(["GET", large])  # the connection stays open until this reply is read
     sleep(0.1)
     with s.cut(s.nodes.places, s.nodes.places):
-        client.send(["GET", key], ["PING"], ["EVAL", BUSY, 1, key, 3], ["BLPOP", queue, 0])
+        client.send(["GET", key], ["CLIENT", "SETNAME", "a"], ["EVAL", BUSY, 1, key, 3], ["BLPOP", queue, 0])
         sleep(3.5)
         client.receive()
         lines = client.rest()
