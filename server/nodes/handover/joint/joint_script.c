@@ -280,13 +280,14 @@ static bool start_again(struct exec *x, span pause)
 }
 
 /* Lets the script start again at the joint node. Only scripts there wait for other nodes while they run
- * alone, because two scripts at two nodes could otherwise wait for each other. */
-static enum joint_bring go_to_joint_node(struct exec *x, bool is_for_tag)
+ * alone, because two scripts at two nodes could otherwise wait for each other. Returns false if the script
+ * must not wait any more. It then has to ask from here, like one that has written something. */
+static bool go_to_joint_node(struct exec *x, bool is_for_tag)
 {
     if (!start_again(x, (span){0}))
-        return JOINT_REFUSED;
+        return false;
     x->session->holding |= HOLDS_JOINT | (is_for_tag ? HOLDS_SPLIT_TAG : 0);
-    return JOINT_STARTS_AGAIN;
+    return true;
 }
 
 /* Returns true if less than half of the time is over for which the request may wait. */
@@ -304,8 +305,8 @@ enum joint_bring joint_connect(struct exec *x, bool restarts)
     if (x->session->redirects || !joint_node(x->worker, &node))
         return JOINT_REFUSED;
     /* A script that cannot start again asks from here. Its next runs go to the joint node. */
-    if (node != ROUTE_HERE && restarts)
-        return go_to_joint_node(x, false);
+    if (node != ROUTE_HERE && restarts && go_to_joint_node(x, false))
+        return JOINT_STARTS_AGAIN;
     /* While a key is on its way to this node, neither this node nor the previous one has it. So the script
      * waits until all keys have arrived. But other requests may bring more keys all the time, so it does not
      * wait for ever. */
@@ -560,8 +561,8 @@ enum joint_bring joint_bring(struct exec *x, const struct command *c, const stru
         note_script(x, restarts);
     if (x->session->redirects)
         ahead = NULL;
-    else if (node != ROUTE_HERE && restarts)
-        return go_to_joint_node(x, is_for_tag);
+    else if (node != ROUTE_HERE && restarts && go_to_joint_node(x, is_for_tag))
+        return JOINT_STARTS_AGAIN;
     counter_add(x->counters, joint_undeclared, 1);
     if (restarts)
         exec_extend_after_fill(x);
