@@ -45,6 +45,7 @@
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/handover/handover.h"
+#include "server/nodes/handover/move.h"
 #include "server/push/slow_job.h"
 #include "server/journal/aof_load.h"
 #include "server/save/saved.h"
@@ -561,6 +562,7 @@ int server_run(struct server *server)
     /* Write the file even if threads could not be started, because the items that were read from it exist
      * nowhere else. */
     ok = (saved_write(server) || start_again_wanted()) && ok;
+    move_set_undelivered_aside(server);
     ok = (losses_finish(control_losses(server)) || start_again_wanted()) && ok;
     slow_jobs_finish();
     log_event(LOG_LEVEL_NOTICE, "stopped", "pid=%d", (int)getpid());

@@ -157,6 +157,8 @@ void recording_end(struct journal *j, struct keep_changes *changes);
 void recording_key(const struct journal *j, struct records *to, enum record_kind kind, const struct key *key,
                    instant now);
 void recording_item(struct out *out, struct store_edit *edit); /* the rest of a PUT */
+/* The same for an item that the caller drops next. Nothing changes it any more, so a filter is not copied. */
+void recording_leaving_item(struct out *out, struct store_edit *edit);
 /* These add a record. */
 void recording_put(const struct journal *j, struct records *to, struct store_edit *edit);
 void recording_drop(const struct journal *j, struct records *to, const struct key *key, instant now);

@@ -95,7 +95,7 @@ static bool put_unexpired(struct out *out, struct slice value, instant now, uint
 }
 
 /* A pinned string or collection is copied before its next change. A filter is not, so it is copied now. */
-static void put_value(struct out *out, const struct store_edit *e)
+static void put_value(struct out *out, const struct store_edit *e, bool may_change)
 {
     struct slice value = store_edit_value(e);
     _Alignas(8) uint8_t run[PACKED_MAX];
@@ -110,7 +110,7 @@ static void put_value(struct out *out, const struct store_edit *e)
     record_put_number(out, value.len);
     if (e->blob == NULL || e->packed || value.len < PINNED_MIN) {
         out_append(out, value.data, value.len);
-    } else if (!state_is_filter(e->state)) {
+    } else if (!state_is_filter(e->state) || !may_change) {
         blob_pin(e->blob);
         out_blob(out, e->blob, value);
     } else if ((copy = blob_new(value.len)) != NULL) {
@@ -132,7 +132,13 @@ static void put_before_value(struct out *out, struct store_edit *e)
 void recording_item(struct out *out, struct store_edit *e)
 {
     put_before_value(out, e);
-    put_value(out, e);
+    put_value(out, e, true);
+}
+
+void recording_leaving_item(struct out *out, struct store_edit *e)
+{
+    put_before_value(out, e);
+    put_value(out, e, false);
 }
 
 void recording_put(const struct journal *j, struct records *to, struct store_edit *e)

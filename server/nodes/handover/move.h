@@ -15,7 +15,7 @@
  *    comes late. The one exception is in hosting_may_repeat().
  * 4. A move ends without its items only if one of the nodes fails. In a plain cache, or with a donor of
  *    0.4.0, it also ends if they cannot talk for a minute. The recipient then tells the donor before it
- *    confirms later answers, so that a drain can report the loss.
+ *    confirms later answers, so that a drain can report the loss. The donor sets unevictable items aside.
  * 5. An item keeps its rank.
  *
  * 6. If both nodes have the option standby, the donor also *retains* kept items until the recipient's standby
@@ -180,5 +180,7 @@ bool move_has_last_copies(struct server *server);
 /* Returns how many unevictable items have left the store, but were lost on their way during the drain, or are
  * still unconfirmed. Retained items do not count. */
 uint64_t move_count_undelivered(struct server *server);
+/* Sets the unconfirmed ones aside. Call it when the workers have ended. */
+void move_set_undelivered_aside(struct server *server);
 
 #endif

@@ -8,6 +8,7 @@
 #include "server/nodes/handover/retention.h"
 #include "server/base/check.h"
 #include "server/nodes/control/control.h"
+#include "server/nodes/loss/aside.h"
 
 enum {
     ANSWER_MAX = 1 << 20, /* most bytes of items in one answer. The recipient asks again for the rest */
@@ -137,10 +138,14 @@ static bool give_and_drop(struct worker *w, const struct node_question *q, const
     bool leaves;
 
     store_edit_begin(w->server->store, w->exec.local, key, w->now, &edit);
-    if ((leaves = put_key(w, q, &edit, key, out, begun)) && (edit.found || edit.graced))
-        store_edit_drop_moved(&edit);
-    if (q->terms != NULL && !out->failed && (out->data[mark] & TAKEN_UNEVICTABLE))
+    leaves = put_key(w, q, &edit, key, out, begun);
+    if (q->terms != NULL && !out->failed && (out->data[mark] & TAKEN_UNEVICTABLE)) {
         q->terms->load.last_copies++;
+        if (q->terms->may_pin)
+            aside_frame_add(w->server, &q->terms->load.records, &edit);
+    }
+    if (leaves && (edit.found || edit.graced))
+        store_edit_drop_moved(&edit);
     store_edit_end(&edit);
     return leaves;
 }
@@ -245,6 +250,15 @@ static bool has_gone(void *arg, const struct node_process *recipient)
     return has_ended(arg, recipient) && !move_partner_is_absent(arg, &recipient->id);
 }
 
+static void set_aside(struct server *server, bool (*selects)(void *arg, const struct node_process *recipient),
+                      void *arg)
+{
+    struct aside_frame *frames = reply_cache_take_records(moves_of(server)->reply_cache, selects, arg);
+
+    if (frames != NULL)
+        aside_add_frames(control_losses(server), frames);
+}
+
 void move_give_tick(struct worker *w)
 {
     struct reply_cache *reply_cache = moves_of(w->server)->reply_cache;
@@ -252,6 +266,7 @@ void move_give_tick(struct worker *w)
     routes_enter(w->server, &w->routes);
     note_undelivered(w->server, reply_cache_write_off_ended(reply_cache, has_ended, w));
     reply_cache_hold(reply_cache, has_gone, w, w->steady);
+    set_aside(w->server, has_gone, w);
     routes_leave(&w->routes);
     note_undelivered(w->server, reply_cache_expire(reply_cache, w->steady));
 }
@@ -419,6 +434,19 @@ uint64_t move_count_undelivered(struct server *server)
     uint64_t unconfirmed = reply_cache_last_copies(moves_of(server)->reply_cache);
 
     return unconfirmed + moves_of(server)->lost_in_drain;
+}
+
+static bool is_any(void *arg, const struct node_process *recipient)
+{
+    (void)arg;
+    (void)recipient;
+    return true;
+}
+
+void move_set_undelivered_aside(struct server *server)
+{
+    if (control_losses(server) != NULL && !atomic_load(&server->saves_not))
+        set_aside(server, is_any, NULL);
 }
 
 bool move_has_last_copies(struct server *server)

@@ -6,6 +6,7 @@
 
 #include "server/base/check.h"
 #include "server/base/lock.h"
+#include "server/nodes/loss/aside.h"
 
 struct cached_reply {
     struct cached_reply *next, *prev;
@@ -15,6 +16,7 @@ struct cached_reply {
     bool is_written;  /* false: a worker still executes the question */
     struct out bytes; /* empty if memory was short */
     size_t len;
+    size_t copied; /* bytes that load.records had, without pinned ones */
 };
 
 /* A process that has asked for items. */
@@ -29,6 +31,7 @@ struct asker {
 struct reply_cache {
     pthread_mutex_t lock;
     struct asker *askers;
+    struct aside_frame *undelivered;
 };
 
 struct reply_cache *reply_cache_new(void)
@@ -42,18 +45,28 @@ struct reply_cache *reply_cache_new(void)
 
 static void drop(struct asker *a, struct cached_reply *reply)
 {
-    CHECK(a->bytes >= reply->len && a->unevictable >= reply->load.unevictable);
-    a->bytes -= reply->len;
+    CHECK(a->bytes >= reply->len + reply->copied && a->unevictable >= reply->load.unevictable);
+    a->bytes -= reply->len + reply->copied;
     a->unevictable -= reply->load.unevictable;
     DL_DELETE(a->reply_cache, reply);
     out_free(&reply->bytes);
+    aside_frame_free(&reply->load.records);
     free(reply);
+}
+
+static void save_records(struct reply_cache *all, struct cached_reply_load *load)
+{
+    if (load->records != NULL)
+        LL_PREPEND(all->undelivered, load->records);
+    load->records = NULL;
 }
 
 static void forget(struct reply_cache *all, struct asker *a)
 {
-    while (a->reply_cache != NULL)
+    while (a->reply_cache != NULL) {
+        save_records(all, &a->reply_cache->load);
         drop(a, a->reply_cache);
+    }
     LL_DELETE(all->askers, a);
     free(a);
 }
@@ -67,6 +80,8 @@ void reply_cache_free(struct reply_cache **reply_cache)
         return;
     while (all->askers != NULL)
         forget(all, all->askers);
+    for (struct aside_frame *f; (f = all->undelivered) != NULL; aside_frame_free(&f))
+        all->undelivered = f->next;
     pthread_mutex_destroy(&all->lock);
     free(all);
 }
@@ -150,6 +165,7 @@ static void keep(struct reply_cache *all, struct cached_reply_id id, struct out 
 
     if (reply == NULL || reply->number != id.number) { /* the asking node has given up meanwhile */
         out_free(bytes);
+        save_records(all, &load);
         return;
     }
     CHECK(!reply->is_written);
@@ -157,7 +173,8 @@ static void keep(struct reply_cache *all, struct cached_reply_id id, struct out 
     reply->bytes = *bytes;
     reply->len = out_pending(bytes);
     reply->load = load;
-    a->bytes += reply->len;
+    reply->copied = load.records != NULL ? load.records->records.len : 0;
+    a->bytes += reply->len + reply->copied;
     a->unevictable += load.unevictable;
 }
 
@@ -182,6 +199,7 @@ uint64_t reply_cache_write_off(struct reply_cache *all, struct cached_reply_id i
         return 0;
     lost = reply->load.last_copies;
     reply->load.last_copies = 0;
+    save_records(all, &reply->load);
     return lost;
 }
 
@@ -201,6 +219,24 @@ uint64_t reply_cache_write_off_ended(struct reply_cache *all,
         }
     }
     return lost;
+}
+
+struct aside_frame *
+reply_cache_take_records(struct reply_cache *all,
+                         bool (*has_gone)(void *arg, const struct node_process *recipient), void *arg)
+{
+    struct aside_frame *frames;
+    LOCKED(&all->lock);
+
+    for (const struct asker *a = all->askers; a != NULL; a = a->next) {
+        for (struct cached_reply *reply = a->reply_cache; reply != NULL; reply = reply->next) {
+            if (reply->load.records != NULL && has_gone(arg, &reply->load.recipient))
+                save_records(all, &reply->load);
+        }
+    }
+    frames = all->undelivered;
+    all->undelivered = NULL;
+    return frames;
 }
 
 bool reply_cache_is_open(struct reply_cache *all, instant since)

@@ -20,6 +20,7 @@
 #include "server/base/clock.h"
 #include "server/core/out.h"
 
+struct aside_frame;
 struct reply_cache;
 
 enum {
@@ -46,8 +47,9 @@ struct cached_reply_news {
 /* What an answer contains, and for which process. */
 struct cached_reply_load {
     struct node_process recipient;
-    uint64_t unevictable; /* bytes of unevictable items */
-    uint32_t last_copies; /* unevictable items that exist only in this answer */
+    uint64_t unevictable;        /* bytes of unevictable items */
+    uint32_t last_copies;        /* unevictable items that exist only in this answer */
+    struct aside_frame *records; /* of these items, or NULL. reply_cache_end() takes them over */
 };
 
 /* NULL when memory is short. */
@@ -69,6 +71,12 @@ uint64_t reply_cache_write_off(struct reply_cache *reply_cache, struct cached_re
 uint64_t reply_cache_write_off_ended(struct reply_cache *reply_cache,
                                      bool (*has_ended)(void *arg, const struct node_process *recipient),
                                      void *arg);
+
+/* Returns a list with the records of the answers that will never be confirmed: those that were given up or
+ * forgotten, and those to processes that `has_gone` selects. The caller takes them over. */
+struct aside_frame *
+reply_cache_take_records(struct reply_cache *reply_cache,
+                         bool (*has_gone)(void *arg, const struct node_process *recipient), void *arg);
 
 /* Returns true if an answer that was begun at `since` or later is not confirmed yet. */
 bool reply_cache_is_open(struct reply_cache *reply_cache, instant since);

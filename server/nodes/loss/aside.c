@@ -52,7 +52,7 @@ static bool is_wanted(const struct aside_job *job, const struct store_edit *e)
 }
 
 /* An earlier Unix time moves all expiry times forward, also those of a hash's fields. */
-void aside_put_item(struct out *records, instant *time, span late, unsigned db, struct store_edit *e)
+void aside_put_key(struct out *records, instant *time, span late, unsigned db, const struct store_edit *e)
 {
     if (time->ms != e->now.ms) {
         *time = e->now;
@@ -63,7 +63,6 @@ void aside_put_item(struct out *records, instant *time, span late, unsigned db, 
     record_put_number(records, RECORD_PUT);
     record_put_number(records, db);
     record_put_text(records, key_slice(&e->key));
-    recording_item(records, e);
 }
 
 static void visit(void *arg, struct store_edit *e)
@@ -74,8 +73,10 @@ static void visit(void *arg, struct store_edit *e)
     if (!is_wanted(w->job, e))
         return;
     w->keys++;
-    if (!w->only_counts)
-        aside_put_item(&w->records, &w->time, keys->late, keys->databases[e->key.db].number, e);
+    if (w->only_counts)
+        return;
+    aside_put_key(&w->records, &w->time, keys->late, keys->databases[e->key.db].number, e);
+    recording_item(&w->records, e);
 }
 
 /* Returns true if there are more keys. If the caller has given up, the step may have read other items than
@@ -218,7 +219,7 @@ static void *run_writing_items(void *arg)
     struct aside_job *job = arg;
 
     pthread_setname_np(pthread_self(), "set-aside");
-    job->keys.kind = aside_kind_name(ASIDE_OWN);
+    job->keys.kind = aside_kind_name(job->losses->items.kind);
     aside_items_end(job->losses, !set_aside(job, NULL, 0));
     job->is_running = false;
     return NULL;
@@ -334,10 +335,13 @@ bool losses_are_writing(const struct losses *l)
     return is_writing;
 }
 
+/* A thread for items may start its successor, and a look at the jobs must not miss both. */
 static bool is_worth_waiting(struct losses *l)
 {
     bool is_worth = false;
 
+    aside_items_tick(l, true); /* all jobs may have been in use */
+    LOCKED(&l->starting);
     for (struct aside_job *job = l->jobs; job < l->jobs + ASIDE_JOBS_MAX; job++)
         is_worth |= job->is_running && !has_timed_out(job, INT64_MAX, EXIT_STALLED_MS);
     return is_worth;
@@ -345,12 +349,12 @@ static bool is_worth_waiting(struct losses *l)
 
 bool losses_finish(struct losses *l)
 {
-    if (l != NULL)
-        aside_items_tick(l, true);
-    if (!losses_are_writing(l))
+    if (l == NULL)
         return true;
+    pthread_mutex_lock(&l->starting);
     for (unsigned i = 0; i < ASIDE_JOBS_MAX; i++)
         begin_waiting(&l->jobs[i]);
+    pthread_mutex_unlock(&l->starting);
     while (is_worth_waiting(l)) {
         supervisor_ask_for_time();
         usleep(EXIT_LOOK_US);

@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "cluster/placement.h"
+#include "server/core/out.h"
 #include "server/nodes/loss/losses.h"
 
 /* A file is named NUMBER-KIND.corral. Later files have higher numbers, so they sort last. */
@@ -21,7 +22,8 @@
 #define ASIDE_PATTERN "[0-9]*-*" ASIDE_ENDING
 
 /* In the order in which they must be restored. A replica may lack the last changes. Unconfirmed keys are
- * those of a node that has stopped without knowing whether its standby has taken over. */
+ * those of a node that has stopped without knowing whether its standby has taken over, and those that it has
+ * sent to a node that never confirmed them. */
 enum aside_kind { ASIDE_OWN, ASIDE_UNCONFIRMED, ASIDE_REPLICA, ASIDE_KINDS };
 
 static inline const char *aside_kind_name(enum aside_kind kind)
@@ -64,6 +66,23 @@ bool aside_may_drop(struct aside_job **job, bool is_urgent);
 /* For a single last copy that cannot wait: copies the item of an open edit if it is unevictable, and reports
  * it. Items that are added within a second of each other share a file. `losses` may be NULL. */
 void aside_add_item(struct losses *losses, struct store_edit *edit);
+
+/* Items in the format of the file. They can wait in memory until it is known whether they are needed. */
+struct aside_frame {
+    struct aside_frame *next, *prev;
+    struct out records;
+    instant time;
+    uint64_t keys;
+    enum aside_kind kind;
+};
+/* Adds the item of an open edit to *frame, which may be NULL at first. The caller must drop the item next,
+ * because a large value is only pinned. */
+void aside_frame_add(const struct server *server, struct aside_frame **frame, struct store_edit *edit);
+void aside_frame_free(struct aside_frame **frame);
+/* Takes over a list of such frames, and writes them as unconfirmed keys. They do not count as lost here,
+ * because the node that misses them reports that. */
+void aside_add_frames(struct losses *losses, struct aside_frame *frames);
+
 /* Returns true if some caller waits for a job. */
 bool aside_is_awaited(const struct losses *losses);
 

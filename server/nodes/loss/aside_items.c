@@ -11,6 +11,7 @@
 
 #include "server/base/lock.h"
 #include "server/base/log.h"
+#include "server/journal/core/journal_inside.h"
 #include "server/nodes/loss/losses_inside.h"
 #include "server/store/eviction/moved.h"
 
@@ -18,13 +19,6 @@ enum {
     QUIET_MS = 1000, /* a file ends after so long without an item. It is also the time between two reports */
     LOOK_US = 20 * 1000,
     COPIED_MAX = 64 << 20, /* bytes. Large values are only pinned */
-};
-
-struct aside_frame {
-    struct aside_frame *next, *prev;
-    struct out records;
-    instant time;
-    uint64_t keys;
 };
 
 /* Returns -1 for a database that clients cannot select. */
@@ -37,6 +31,48 @@ static int number_of(const struct server *server, uint8_t db)
     return number;
 }
 
+static void put_item(struct aside_frame *f, int db, struct store_edit *e)
+{
+    aside_put_key(&f->records, &f->time, (span){0}, (unsigned)db, e);
+    recording_leaving_item(&f->records, e);
+    f->keys++;
+}
+
+void aside_frame_add(const struct server *server, struct aside_frame **frame, struct store_edit *e)
+{
+    int number = number_of(server, e->key.db);
+
+    if (e->found && state_exists(e->state) && number >= 0 &&
+        (*frame != NULL || (*frame = calloc(1, sizeof **frame)) != NULL))
+        put_item(*frame, number, e);
+}
+
+void aside_frame_free(struct aside_frame **frame)
+{
+    if (*frame != NULL)
+        out_free(&(*frame)->records);
+    free(*frame);
+    *frame = NULL;
+}
+
+void aside_add_frames(struct losses *l, struct aside_frame *frames)
+{
+    LOCKED(&l->items.lock);
+
+    for (struct aside_frame *f; (f = frames) != NULL;) {
+        frames = f->next;
+        if (l->items.bytes >= COPIED_MAX || f->records.failed) {
+            aside_log_failure(l, "memory is short or the disk is too slow, so the file will lack some keys");
+            aside_frame_free(&f);
+            continue;
+        }
+        f->kind = ASIDE_UNCONFIRMED;
+        l->items.bytes += f->records.len;
+        l->items.added_ms = clock_ticks_ms();
+        DL_APPEND(l->items.frames, f);
+    }
+}
+
 /* Returns NULL if memory is short. */
 static struct aside_frame *frame_with_room(struct aside_items *items)
 {
@@ -44,7 +80,7 @@ static struct aside_frame *frame_with_room(struct aside_items *items)
 
     if (items->bytes >= COPIED_MAX)
         return NULL;
-    if (f != NULL && out_pending(&f->records) < ASIDE_FRAME_BYTES)
+    if (f != NULL && f->kind == ASIDE_OWN && out_pending(&f->records) < ASIDE_FRAME_BYTES)
         return f;
     if ((f = calloc(1, sizeof *f)) != NULL)
         DL_APPEND(items->frames, f);
@@ -70,9 +106,8 @@ void aside_add_item(struct losses *l, struct store_edit *e)
         return;
     }
     l->items.bytes -= f->records.len;
-    aside_put_item(&f->records, &f->time, (span){0}, (unsigned)number, e);
+    put_item(f, number, e);
     l->items.bytes += f->records.len;
-    f->keys++;
 }
 
 /* The report does not depend on the disk. */
@@ -90,6 +125,14 @@ static void report(struct losses *l)
     items->unreported = items->uncopied = 0;
 }
 
+/* The caller holds the lock, and no thread takes frames. */
+static void start_writer(struct losses *l)
+{
+    if (l->items.frames != NULL)
+        l->items.kind = l->items.frames->kind;
+    l->items.has_writer = l->items.frames != NULL && aside_begin_items(l);
+}
+
 void aside_items_tick(struct losses *l, bool is_last)
 {
     struct aside_items *items = &l->items;
@@ -102,8 +145,8 @@ void aside_items_tick(struct losses *l, bool is_last)
     items->reported_ms = clock_ticks_ms();
     if (items->unreported > 0)
         report(l);
-    if (items->frames != NULL && !items->has_writer)
-        items->has_writer = aside_begin_items(l);
+    if (!items->has_writer)
+        start_writer(l);
 }
 
 /* ---- the thread ---- */
@@ -112,20 +155,15 @@ void aside_items_tick(struct losses *l, bool is_last)
 static struct aside_frame *take_frame(struct aside_items *items, bool *is_over)
 {
     LOCKED(&items->lock);
-    struct aside_frame *f = items->frames;
+    struct aside_frame *f;
 
+    DL_SEARCH_SCALAR(items->frames, f, kind, items->kind);
     *is_over = f == NULL && (items->is_finishing || clock_ticks_ms() - items->added_ms >= QUIET_MS);
     if (f != NULL) {
         DL_DELETE(items->frames, f);
         items->bytes -= f->records.len;
     }
     return f;
-}
-
-static void free_frame(struct aside_frame *f)
-{
-    out_free(&f->records);
-    free(f);
 }
 
 bool aside_items_write(struct aside_job *job, struct frame_writer *file, uint64_t *keys)
@@ -145,7 +183,7 @@ bool aside_items_write(struct aside_job *job, struct frame_writer *file, uint64_
         error = errno;
         *keys += f->keys;
         job->has_progressed = true;
-        free_frame(f);
+        aside_frame_free(&f);
         errno = error;
     }
     return ok;
@@ -156,10 +194,10 @@ void aside_items_end(struct losses *l, bool has_failed)
     struct aside_items *items = &l->items;
     LOCKED(&items->lock);
 
-    for (struct aside_frame *f; has_failed && (f = items->frames) != NULL; free_frame(f)) {
+    for (struct aside_frame *f; has_failed && (f = items->frames) != NULL; aside_frame_free(&f)) {
         DL_DELETE(items->frames, f);
         items->bytes -= f->records.len;
     }
     /* Items may have come while the file was synced, and no tick follows the last one. */
-    items->has_writer = items->frames != NULL && aside_begin_items(l);
+    start_writer(l);
 }

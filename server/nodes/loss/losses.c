@@ -233,7 +233,7 @@ bool losses_advice(struct losses *l, unsigned line, char text[LOSS_ADVICE_MAX])
         advise_restore(l, ASIDE_OWN, "To bring lost keys back", text);
     else if (r->has_file[ASIDE_UNCONFIRMED] && line-- == 0)
         snprintf(text, LOSS_ADVICE_MAX,
-                 "Node %s stopped with kept keys, but a standby may have taken them over. In that case, "
+                 "Node %s has set kept keys aside, but another node may have taken them over. In that case, "
                  "nothing is lost, and a restore would revive deleted keys",
                  l->node);
     else if (r->has_file[ASIDE_UNCONFIRMED] && line-- == 0)

@@ -33,7 +33,7 @@ struct loss_report {
     bool is_concerned[GRANULES_DEFAULT];    /* also if another node reports it */
 };
 
-/* The items of aside_add_item() that are not written yet. */
+/* The items of aside_add_item() and aside_add_frames() that are not written yet. */
 struct aside_items {
     pthread_mutex_t lock;
     struct aside_frame *frames;
@@ -41,6 +41,7 @@ struct aside_items {
     uint64_t unreported, uncopied;   /* `uncopied`: those of them for which there was no memory */
     bool granules[GRANULES_DEFAULT]; /* of the unreported ones */
     int64_t added_ms, reported_ms;
+    enum aside_kind kind; /* of the file that is being written */
     bool has_writer, is_finishing;
 };
 
@@ -80,8 +81,8 @@ bool aside_begin_tidying(struct losses *l);
 /* The same for a file that aside_items_write() fills. */
 bool aside_begin_items(struct losses *l);
 void aside_join_all(struct losses *l);
-/* Appends the record of an item. *time is that of the last record in this frame, or 0. */
-void aside_put_item(struct out *records, instant *time, span late, unsigned db, struct store_edit *edit);
+/* Begins the record of an item. *time is that of the last record in this frame, or 0. */
+void aside_put_key(struct out *records, instant *time, span late, unsigned db, const struct store_edit *edit);
 /* Writes the records, and empties them. Returns false on failure, with the reason in errno. */
 struct frame_writer;
 bool aside_write_frame(struct out *records, struct frame_writer *file);

@@ -19,4 +19,4 @@ def play(s):
     s.start(3)
     s.until_agreed()
     report = s.ask(3, "INFO", "persistence")
-    assert "a standby may have" in report and "--kind=unconfirmed" in report and "To bring lost keys back" not in report
+    assert "another node may have" in report and "--kind=unconfirmed" in report and "To bring lost keys back" not in report
