@@ -94,7 +94,7 @@ class Scene:
         assert self.ask(k, "CONFIG", "SET", option, value) == "OK"
 
     def info(self, k, field):
-        """Returns a field of INFO, as an integer if it is one. A node closes the connection if its leases have just ended."""
+        """Returns a field of INFO, as an integer if it is one. Repeats the request until the node answers."""
         text = self.until(lambda: self.nodes.ask(k, "INFO", "all", timeout=MAX_WAIT))
         value = re.search(r"^%s:(.*)\r$" % field, text, re.MULTILINE)[1]
         return int(value) if value.isdigit() else value
