@@ -384,6 +384,13 @@ static void look_at_vitals(struct cluster *c, const struct message_sender *from)
     leases_saw(c, from, &theirs);
 }
 
+/* The sender will try again. */
+static void refuse_table(struct cluster *c, uint64_t stream)
+{
+    spread_close(c, stream);
+    merge_ask(c);
+}
+
 /* Handles a packet about the table of holders or about leases. If the packet is invalid, ignores all of it
  * and returns false. */
 static bool apply(struct cluster *c, const struct message_sender *from, uint64_t stream, struct slice packet)
@@ -395,6 +402,8 @@ static bool apply(struct cluster *c, const struct message_sender *from, uint64_t
         is_valid = stream == 0 && leases_message(c, from, packet);
     else if (!holder_message_read(packet, c->options.rules.granules, &message))
         is_valid = false;
+    else if (merge_withholds_table(c))
+        refuse_table(c, stream);
     else if (message.type == HOLDER_ENTRIES || message.type == HOLDER_DIGEST)
         spread_message(c, from, stream, &message);
     else

@@ -134,6 +134,7 @@ struct cluster_hooks {
     void (*voters)(void *owner, const struct voters_record *, enum voters_cause);
     /* Returns false if no client has tried to change a key since the start. May be NULL. */
     bool (*has_written)(void *owner);
+    bool (*has_items)(void *owner); /* may be NULL */
     /* Writes to the disk what this node must know after a restart as a voter. When it is written, call
      * cluster_remembered() with the same number. NULL: there is no state file. Then this node votes only as
      * long as the voters are those of cluster-seeds. */

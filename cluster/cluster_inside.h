@@ -152,6 +152,8 @@ void cluster_send(struct cluster *, const struct node_id *to, struct slice datag
 
 /* ---- holder_gossip.c: sends the table of holders to other nodes ---- */
 void spread_start(struct cluster *);
+/* Empties the table, and gets it from other nodes as after the start. */
+void spread_forget_table(struct cluster *);
 /* Marks an entry as new, so that it is sent to other nodes. */
 void spread_news(struct cluster *, unsigned granule);
 /* Handles entries and digests from another node. `stream` is 0 for a datagram. */
@@ -193,6 +195,13 @@ void claims_decide(struct cluster *, int64_t now_us);
 /* Called after a view was published: sends the changes to the nodes that are concerned. */
 void claims_tell(struct cluster *);
 int64_t claims_next_us(const struct cluster *);
+
+/* ---- leases_merge.c: this node finds another cluster ---- */
+/* Returns true if this node must neither send nor take entries of the table yet. merge_ask() ends this. */
+bool merge_withholds_table(const struct cluster *);
+void merge_ask(struct cluster *);
+/* Returns true if this node must not own granules yet, because it knows no voters that could grant them. */
+bool merge_lacks_voters(const struct cluster *);
 
 /* ---- leases_loss.c: granules that go on without their items ---- */
 /* This node will not get the items that this process has of the granule. */

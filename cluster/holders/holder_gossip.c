@@ -149,7 +149,7 @@ static void last_of(struct cluster *c, struct table_session *s, const struct hol
 {
     uint64_t stream = s->stream;
 
-    if (s->kind == TABLE_LEARNING && !c->learned) {
+    if (s->kind == TABLE_LEARNING && !c->learned && !merge_lacks_voters(c)) {
         if (m->flags & HOLDER_LEARNED)
             learn(c);
         else
@@ -318,7 +318,7 @@ static void news_decide(struct cluster *c, int64_t now)
     }
     free(all);
     /* A node that is alone sends no news, because a new node gets the whole table. */
-    if (count == 0)
+    if (count == 0 || merge_withholds_table(c))
         return;
     tell_news(c, to, chosen, NEWS_ROUNDS * (unsigned)ceil(log10((double)count + 2)));
     if (rumours_count(c->news) > 0)
@@ -375,6 +375,8 @@ static void learning_decide(struct cluster *c, int64_t now)
     if (c->learned || c->left || now < c->ask_us)
         return;
     c->ask_us = now + ASK_PERIOD_US;
+    if (merge_lacks_voters(c))
+        return;
     teacher = pick_teacher(c, &owners);
     if (!owners && cluster_is_calm(c, now) &&
         c->empty_answers >= (count < EMPTY_ANSWERS_MAX ? count : EMPTY_ANSWERS_MAX)) {
@@ -445,6 +447,22 @@ void spread_start(struct cluster *c)
 
     c->ask_us = now;
     c->digest_us = now + member_jitter(c->members, c->options.membership.exchange_period_us);
+}
+
+void spread_forget_table(struct cluster *c)
+{
+    for (unsigned g = 0; g < granules_of(c); g++) {
+        pull_end(&c->granules[g]);
+        give_end(c, g);
+        rumours_drop(c->news, g);
+    }
+    holders_clear(c->table);
+    c->learned = false;
+    c->empty_answers = 0;
+    c->ask_us = cluster_now(c);
+    membership_set_weight(c->members, 0);
+    cluster_tell_vitals(c);
+    cluster_changed(c, CLUSTER_MEMBERS, &c->self);
 }
 
 void spread_decide(struct cluster *c, int64_t now)

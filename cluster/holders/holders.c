@@ -27,6 +27,12 @@ void holders_free(struct holders **h)
     *h = NULL;
 }
 
+void holders_clear(struct holders *h)
+{
+    memset(h->bucket, 0, sizeof h->bucket);
+    memset(h->all, 0, h->granules * sizeof *h->all);
+}
+
 const struct held *holders_at(const struct holders *h, unsigned granule)
 {
     CHECK(granule < h->granules);

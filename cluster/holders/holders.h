@@ -69,6 +69,7 @@ struct holders;
 /* Returns a table without any holders, or NULL if memory is short. */
 struct holders *holders_new(unsigned granules);
 void holders_free(struct holders **);
+void holders_clear(struct holders *);
 const struct held *holders_at(const struct holders *, unsigned granule);
 /* Stores the entry `told` if it is newer than the present one. Returns true if it was stored. */
 bool holders_merge(struct holders *, unsigned granule, const struct held *told);

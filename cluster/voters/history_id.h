@@ -5,7 +5,8 @@
  *
  *   time:32   when the last of its founders was started, so that later histories have higher numbers
  *   seeds:16  a hash of the first seeds
- *   nodes:15  a hash of the founders
+ *   zero:3    see voter_message.h
+ *   nodes:12  a hash of the founders
  *   flag:1    HISTORY_VOTES_WITHOUT_FILES */
 #ifndef CORRAL_HISTORY_ID_H
 #define CORRAL_HISTORY_ID_H
@@ -23,7 +24,7 @@ enum {
 
 static inline uint64_t history_new(uint64_t time, uint64_t seeds, uint64_t nodes)
 {
-    return time << 32 | (seeds >> 48) << 16 | (nodes & 0xfffe);
+    return time << 32 | (seeds >> 48) << 16 | (nodes & 0x1ffe);
 }
 
 static inline uint64_t history_time(uint64_t history)

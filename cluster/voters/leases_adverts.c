@@ -53,6 +53,7 @@ static unsigned own_flags(const struct cluster *c)
 static void tell(struct cluster *c, const struct address *to, bool asks)
 {
     struct voter_message m = {.type = VOTER_HERE,
+                              .rank = merge_rank(c),
                               .list = c->leases->list,
                               .seeds = c->leases->first_list,
                               .history = c->leases->memory.history,
@@ -232,6 +233,7 @@ void adverts_hear(struct cluster *c, const struct message_sender *from, const st
     if (advert == NULL || r->state > MEMBER_SUSPECT) /* perhaps a node of another cluster */
         return;
     if (history_is_overruled(c, m)) { /* it must not become a voter before it has seen both histories */
+        merge_hear(c, &from->id, m);
         tell(c, &from->address, false);
         return;
     }
@@ -241,7 +243,7 @@ void adverts_hear(struct cluster *c, const struct message_sender *from, const st
         c->leases->leading.look_us = cluster_now(c);
     *advert =
         (struct voter_advert){r->incarnation >> 16, m->list, cluster_now(c), m->flags, m->seeds, m->history};
-    history_hear(c, m);
+    merge_hear(c, &from->id, m);
     bootstrap_on_advert(c);
     if ((m->flags & NODE_STOPS) && choose_on_stop(c, &from->id))
         return; /* see adverts_await_voters() */

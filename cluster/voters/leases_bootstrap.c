@@ -92,7 +92,7 @@ static void try_to_admit(struct cluster *c, bool is_asked)
     struct leases *l = c->leases;
     struct census census;
 
-    if (!waits(c) || l->unclear)
+    if (!waits(c) || l->unclear || l->awaits_record)
         return;
     census = count_seeds(c);
     if (are_majority(c, census.admitted))

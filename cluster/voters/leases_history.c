@@ -7,7 +7,7 @@
  * acknowledged a write, it declares the voters of both sides lost, so all nodes drop their items. Otherwise,
  * it drops its own items and joins.
  * (3) Clusters with other first seeds were joined by an operator. The one with the higher record keeps its
- * items. */
+ * items, unless it is a single node (leases_merge.c). */
 #include <sys/param.h>
 
 #include "cluster/voters/leases_inside.h"
@@ -79,7 +79,7 @@ static void agree(struct cluster *c, const struct voter_message *m)
 
 /* ---- rules 2 and 3 ---- */
 
-static bool shares_seeds(const struct cluster *c, const struct voter_message *m)
+bool history_shares_seeds(const struct cluster *c, const struct voter_message *m)
 {
     return m->seeds == c->leases->first_list || histories_share_seeds(c->leases->memory.history, m->history);
 }
@@ -90,7 +90,7 @@ static bool has_other_history(const struct cluster *c, const struct voter_messag
     uint64_t own = c->leases->memory.history;
 
     return (history_is_known(own) || c->leases->first) && history_is_known(m->history) &&
-           !histories_are_equal(own, m->history) && shares_seeds(c, m);
+           !histories_are_equal(own, m->history) && history_shares_seeds(c, m);
 }
 
 bool history_is_overruled(const struct cluster *c, const struct voter_message *m)
@@ -122,7 +122,7 @@ static bool may_have_written(const struct cluster *c, const struct voter_message
 
     if (!leases_are_used(c) || c->left)
         return false;
-    if (l->first)
+    if (l->first || (merge_has_been_alone(c) && !histories_are_equal(own, c->options.memory.history)))
         return c->hooks.has_written == NULL || c->hooks.has_written(c->hooks.owner);
     if (own < m->history && voters_were_lost(&m->record, &l->record))
         return cluster_hears_voters(c);
@@ -138,6 +138,8 @@ static void meet_other_history(struct cluster *c, const struct voter_message *m)
 
     leases_bind_first(c);
     if (!has_written) {
+        if (merge_has_been_alone(c))
+            merge_give_way(c);
         leases_adopt(c, &m->record, m->history, VOTERS_OF_OTHER_HISTORY);
         return;
     }
@@ -152,9 +154,19 @@ static void meet_other_history(struct cluster *c, const struct voter_message *m)
 /* Returns the history with which this node continues under the sender's record. */
 static uint64_t history_after(const struct cluster *c, const struct voter_message *m)
 {
-    if (history_is_known(m->history) && !shares_seeds(c, m))
+    if (history_is_known(m->history) && !history_shares_seeds(c, m))
         return m->history;
     return history_later(c->leases->memory.history, history_or_unnamed(m->history));
+}
+
+static enum voters_cause cause_of(const struct cluster *c, const struct voter_message *m)
+{
+    const struct leases *l = c->leases;
+
+    if (history_time(l->memory.history) > 0 && history_time(m->history) > 0 && !history_shares_seeds(c, m))
+        return VOTERS_OF_OTHER_HISTORY;
+    return m->record.number == l->record.number || (l->awaits_record && l->had_items) ? VOTERS_ARE_FOREIGN
+                                                                                      : VOTERS_FOLLOW;
 }
 
 void history_hear(struct cluster *c, const struct voter_message *m)
@@ -167,7 +179,6 @@ void history_hear(struct cluster *c, const struct voter_message *m)
     } else if (has_other_history(c, m) && !names_own_quorum(c, &m->record)) {
         meet_other_history(c, m);
     } else {
-        leases_adopt(c, &m->record, history_after(c, m),
-                     m->record.number == own->number ? VOTERS_ARE_FOREIGN : VOTERS_FOLLOW);
+        leases_adopt(c, &m->record, history_after(c, m), cause_of(c, m));
     }
 }

@@ -82,6 +82,10 @@ struct leases {
     struct recalled_place recalled;
     bool is_admitted;       /* it may vote under record 0; see leases_bootstrap.c */
     int64_t seeds_asked_us; /* while it is not */
+    /* See leases_merge.c. */
+    bool is_attached;
+    bool has_peers, had_items; /* whether other nodes live, and whether this one had items when they came */
+    bool awaits_record;        /* it has given way, and must not vote alone again */
     /* The rest is used only if this node is strict. */
     struct serving_lease_terms terms;
     bool is_outsider; /* the record is joint, and this node is not among the old voters */
@@ -176,6 +180,8 @@ struct voters_record leases_record(const struct cluster *);
 void leases_adopt(struct cluster *, const struct voters_record *, uint64_t history, enum voters_cause);
 /* Forgets the history and the votes under record 0, because `unclear` has changed its list. */
 void leases_restart_record_0(struct cluster *);
+/* Drops all leases and votes, and continues like a node without a state file. */
+void leases_forget_voters(struct cluster *);
 /* Numbers this record as the successor of voters that are lost, and tells all nodes. They drop their items.
  */
 void leases_replace_lost(struct cluster *, struct voters_record *);
@@ -224,7 +230,17 @@ void history_let_all_vote(struct cluster *);
 bool history_lets_vote_by_id(const struct cluster *);
 /* Returns true if the sender of this advert has another history, and will have to give up its record. */
 bool history_is_overruled(const struct cluster *, const struct voter_message *);
+bool history_shares_seeds(const struct cluster *, const struct voter_message *);
 void history_hear(struct cluster *, const struct voter_message *advert);
+
+/* ---- leases_merge.c: this node finds another cluster ---- */
+enum merge_rank merge_rank(const struct cluster *);
+/* Returns true if this node is its own only voter, and no other node has joined it since its start. */
+bool merge_has_been_alone(const struct cluster *);
+void merge_on_member(struct cluster *);
+void merge_give_way(struct cluster *);
+/* Calls history_hear(), unless the sender's record does not count. */
+void merge_hear(struct cluster *, const struct node_id *from, const struct voter_message *advert);
 
 /* ---- leases_adverts.c: what the nodes say about themselves as possible voters ---- */
 /* Returns true if this node could be a voter now. */

@@ -179,6 +179,13 @@ static void start_over(struct cluster *c)
     voter_start_over(&l->voter, cluster_now(c));
 }
 
+/* Those of another cluster may be lower, and this node would refuse their items as outdated. */
+static void forget_data_epochs(struct cluster *c)
+{
+    for (unsigned g = 0; leases_are_used(c) && g < granules_of(c); g++)
+        c->granules[g].lease.had = (struct data_epoch){0};
+}
+
 void leases_adopt(struct cluster *c, const struct voters_record *next, uint64_t history,
                   enum voters_cause cause)
 {
@@ -192,13 +199,15 @@ void leases_adopt(struct cluster *c, const struct voters_record *next, uint64_t 
     l->record = *next;
     set_terms(c);
     l->terms.adopted_us = cluster_now(c);
-    l->unclear = false;
+    l->unclear = l->awaits_record = false;
     l->leading.active = false;
     l->memory = (struct voters_memory){
         .record = *next, .list = l->list, .seeds = l->memory.seeds, .history = history};
     (void)seeds_note_voters(c);
     if (lost)
         start_over(c);
+    if (cause == VOTERS_OF_OTHER_HISTORY)
+        forget_data_epochs(c);
     leases_remember(c);
     cluster_tell_vitals(c);
     if (leases_are_used(c)) /* answers count only if the questions are sent after this moment */
@@ -226,6 +235,30 @@ void leases_restart_record_0(struct cluster *c)
         .record = l->record, .list = l->list, .seeds = l->memory.seeds, .history = HISTORY_NONE};
     leases_remember(c);
     cluster_tell_vitals(c);
+}
+
+static struct voters_record record_0(const struct cluster *c)
+{
+    struct voters_record r = {.count = c->options.voter_count};
+
+    for (unsigned s = 0; s < r.count; s++)
+        r.voter[s].sets = VOTER_NOW;
+    return r;
+}
+
+void leases_forget_voters(struct cluster *c)
+{
+    struct leases *l = c->leases;
+
+    l->record = record_0(c);
+    l->is_admitted = l->leading.active = false;
+    l->leading.begun.number = 0;
+    memset(l->heard, 0, sizeof l->heard);
+    start_over(c);
+    forget_data_epochs(c);
+    leases_restart_record_0(c);
+    if (leases_are_used(c))
+        leases_look(c);
 }
 
 /* Returns true if a node with these vitals asks other voters than this one. */
@@ -257,9 +290,7 @@ void leases_recall(struct cluster *c)
     struct leases *l = c->leases;
 
     l->first_list = l->list;
-    l->record = (struct voters_record){.count = c->options.voter_count};
-    for (unsigned s = 0; s < l->record.count; s++)
-        l->record.voter[s].sets = VOTER_NOW;
+    l->record = record_0(c);
     if (c->options.memory.record.number > 0)
         l->record = c->options.memory.record;
     set_terms(c);

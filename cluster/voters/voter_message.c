@@ -2,12 +2,13 @@
 
 #include "cluster/members/message.h"
 
-enum { HEAD = 3 + 5 * 8 };
+enum { HEAD = 3 + 5 * 8, RANK_SHIFT = 13, RANK_BITS = 7 << RANK_SHIFT };
 
 size_t voter_message_write(const struct voter_message *m, uint8_t room[VOTER_MESSAGE_MAX])
 {
+    uint64_t history = m->history | (uint64_t)m->rank << RANK_SHIFT;
     uint64_t numbers[] = {m->list, m->ballot.round, m->type == VOTER_HERE ? m->seeds : m->ballot.leader,
-                          m->accepted.round, m->type == VOTER_HERE ? m->history : m->accepted.leader};
+                          m->accepted.round, m->type == VOTER_HERE ? history : m->accepted.leader};
 
     room[0] = MESSAGE_VERSION;
     room[1] = (uint8_t)m->type;
@@ -33,7 +34,8 @@ bool voter_message_read(struct slice packet, struct voter_message *m)
                                 .accepted = {be64toh(numbers[3]), be64toh(numbers[4])}};
     if (m->type == VOTER_HERE) {
         m->seeds = m->ballot.leader;
-        m->history = m->accepted.leader;
+        m->history = m->accepted.leader & ~(uint64_t)RANK_BITS;
+        m->rank = (enum merge_rank)((m->accepted.leader & RANK_BITS) >> RANK_SHIFT);
     }
     if (rest.len > 0 && (!voters_read(&rest, &m->record) || rest.len > 0))
         return false;

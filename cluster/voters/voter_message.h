@@ -15,6 +15,7 @@
  * `list` is the hash of the sender's present record. The record is left out if it is that of cluster-seeds.
  * `seeds` is the hash of its first seeds. It takes the place of the first leader, which older versions set to
  * 0 and ignore. In the same way, `history` (history_id.h) takes the place of the second leader.
+ * Its three unused bits carry the sender's rank.
  */
 #ifndef CORRAL_VOTER_MESSAGE_H
 #define CORRAL_VOTER_MESSAGE_H
@@ -44,8 +45,20 @@ enum {
     NODE_MAY_SUBSTITUTE = 128  /* see leases_seeds.c */
 };
 
+/* What a node brings along if it meets another cluster; see leases_merge.c. */
+enum merge_rank {
+    RANK_MEMBER, /* of a cluster that it does not give up */
+    RANK_NEW,
+    RANK_GAVE_WAY, /* like a new node, but its seeds name only itself */
+    /* The ranks of unattached nodes, from the lowest on. */
+    RANK_EMPTY,
+    RANK_HAS_ITEMS,
+    RANK_HAS_VOTERS /* its state file names other voters */
+};
+
 struct voter_message {
     enum voter_message_type type;
+    enum merge_rank rank;
     uint8_t flags;
     uint64_t list, seeds, history;
     struct ballot ballot, accepted;

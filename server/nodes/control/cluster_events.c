@@ -66,6 +66,15 @@ static bool has_written(void *owner)
     return some || n.mc_cmd_set + n.mc_cmd_meta + n.mc_cmd_flush + n.mc_cmd_touch + n.mc_delete_misses > 0;
 }
 
+static bool has_items(void *owner)
+{
+    struct control *c = owner;
+    struct store_stats stats;
+
+    store_stats(c->server->store, &stats);
+    return stats.items > 0;
+}
+
 /* Written at once, because a voter must not answer before. */
 static void on_remember(void *owner, const struct voters_memory *memory, uint64_t save)
 {
@@ -121,6 +130,7 @@ struct cluster_hooks events_hooks(struct control *c)
                                .let_go = publish_let_go,
                                .voters = on_voters,
                                .has_written = has_written,
+                               .has_items = has_items,
                                .saves = drain_saves,
                                .returns_keys = drain_returns_keys,
                                .lost = on_lost,
