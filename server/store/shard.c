@@ -437,9 +437,7 @@ bool shard_set_policy(struct shard *s, enum evict_scope scope, const struct evic
     struct evict_policy *next = NULL;
     struct policy_change h = {0};
 
-    own_writes_give_up(s); /* the new policy counts on getting all items that are not kept */
-    while (own_writes_return(s))
-        ;
+    own_writes_return_all(s); /* the new policy counts on getting all items that are not kept */
     if (shard_has_spared(s) || (type != NULL && (next = evict_new(type, &s->host, &config)) == NULL))
         return false;
     if (linked && (!policy_change_prepare(s, &h, !keeps_order) || !reserve_nodes(s))) {

@@ -445,9 +445,20 @@ bool keep_move_some(struct shard *s, uint32_t items, keep_moved *moved, void *ar
     return goes_on;
 }
 
+bool keep_awaits_watcher(struct shard *s, const struct found *f)
+{
+    return s->keep.moves && atomic_load(&s->keep.total->is_watched) &&
+           is_misplaced(&(struct sweep){.shard = s}, f->place.id, f->item, &f->shape);
+}
+
 bool keep_spare(struct shard *s, const struct found *victim)
 {
-    return !atomic_load(&s->keep.total->is_watched) && keep_move(s, victim);
+    if (!atomic_load(&s->keep.total->is_watched))
+        return keep_move(s, victim);
+    if (!is_misplaced(&(struct sweep){.shard = s}, victim->place.id, victim->item, &victim->shape))
+        return false;
+    s->keep.unpaid += (uint64_t)victim->shape.size * RUN_MAX;
+    return shard_move_to_queue(s, victim, QUEUE_SPARED);
 }
 
 bool keep_step(struct shard *s, uint32_t items)

@@ -97,8 +97,10 @@ void keep_weighs_nothing(struct shard *s); /* the shard was emptied */
 /* Moves the item to the right queue. Returns false if it stays where it is. */
 bool keep_move(struct shard *s, const struct found *f);
 /* Call it while items move. If the policy's victim has become a kept key, moves it now and returns true. With
- * a watcher, only its walk may move items. */
+ * a watcher, only its walk may move items to QUEUE_KEPT, so the victim waits for it in QUEUE_SPARED. */
 bool keep_spare(struct shard *s, const struct found *victim);
+/* Returns true if this item of QUEUE_SPARED waits in this way. */
+bool keep_awaits_watcher(struct shard *s, const struct found *f);
 /* Moves some items, and calls `moved` for each one. Returns true if there are more that can move now. */
 typedef void keep_moved(void *arg, struct shard *s, const struct found *f, bool was_kept);
 bool keep_move_some(struct shard *s, uint32_t items, keep_moved *moved, void *arg);

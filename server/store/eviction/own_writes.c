@@ -194,7 +194,7 @@ bool own_writes_spare_claimed(struct shard *s, const struct found *victim)
     return gate_is_claimed(s->gate, victim->hash) && shard_move_to_queue(s, victim, QUEUE_SPARED);
 }
 
-bool own_writes_return(struct shard *s)
+static bool return_some(struct shard *s, bool returns_kept)
 {
     enum { ITEMS = 16 };
     unsigned returned = 0;
@@ -210,10 +210,23 @@ bool own_writes_return(struct shard *s)
         }
         hash = shard_hash_of(s, ref);
         f = shard_at(s, index_find_ref(&s->index, hash, ref), hash);
-        if (is_own(s, hash) || !shard_move_to_queue(s, &f, 0))
+        if (is_own(s, hash) || (!returns_kept && keep_awaits_watcher(s, &f)) ||
+            !shard_move_to_queue(s, &f, 0))
             break;
     }
     return returned > 0;
+}
+
+bool own_writes_return(struct shard *s)
+{
+    return return_some(s, false);
+}
+
+void own_writes_return_all(struct shard *s)
+{
+    own_writes_give_up(s);
+    while (return_some(s, true))
+        ;
 }
 
 void own_writes_give_up(struct shard *s)

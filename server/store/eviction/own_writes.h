@@ -59,6 +59,8 @@ bool own_writes_spare(struct shard *s, const struct found *victim);
 bool own_writes_spare_claimed(struct shard *s, const struct found *victim);
 /* Returns a few spared items to the policy, if their requests have ended. Returns true if there were any. */
 bool own_writes_return(struct shard *s);
+/* Returns all of them, also those of running requests and of keep_spare(). */
+void own_writes_return_all(struct shard *s);
 /* Stops sparing the items of the running requests. */
 void own_writes_give_up(struct shard *s);
 
