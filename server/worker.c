@@ -28,6 +28,7 @@
 #include "server/net/adopt.h"
 #include "server/net/conn.h"
 #include "server/net/file_limit.h"
+#include "server/net/flow/growth.h"
 #include "server/net/group_io.h"
 #include "server/net/handshakes.h"
 #include "server/net/listener.h"
@@ -126,6 +127,7 @@ struct worker *worker_new(struct server *server, unsigned index)
     snprintf(w->log.whose, sizeof w->log.whose, " worker=%u", index);
     pthread_mutex_init(&w->inbox.lock, NULL);
     fill_exec(w);
+    growth_init(w);
     if (w->exec.local != NULL)
         store_local_set_owner(w->exec.local, &w->exec);
     if (w->exec.local == NULL || (w->loop = loop_new()) == NULL ||

@@ -50,6 +50,7 @@ struct piece piece_first(const struct exec *x, uint32_t keys)
 bool piece_is_over(const struct exec *x, const struct piece *piece)
 {
     return piece_is_full(x, piece) ||
+           (x->worker->growth.stops_answer && !piece->is_all && pieces_are_for_link(x)) ||
            (!piece->is_all && piece->until_ns != INT64_MAX && clock_ticks_ns() >= piece->until_ns);
 }
 

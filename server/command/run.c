@@ -369,16 +369,30 @@ void command_run_observed(struct exec *x, const struct command *command, struct 
         tracking_after(x, command);
 }
 
+static void __attribute__((noinline)) finish_long_reply(struct exec *x)
+{
+    while (!x->out->failed && !(x->out == &x->worker->out && x->worker->growth.stops_answer) &&
+           x->session->producer->more(x, x->session->producer))
+        ;
+    session_end_producer(x->session);
+}
+
 void command_run_queued(struct exec *x, const struct command *command, struct request *rq)
 {
+    const struct out *outer = x->worker->growth.queued_out;
+    const struct producer *producer = x->session->producer;
     unsigned modes = x->session->modes | atomic_load_explicit(&x->server->modes, memory_order_relaxed);
 
     x->db = server_db(x->server, x->session->db);
     session_doing(x->session, command->name);
+    x->worker->growth.queued_out = x->out;
     if (modes == 0)
         command_run(x, command, rq);
     else if (!(modes & SERVER_ORIGINS) || origins_admit_step(x, command, rq))
         command_run_observed(x, command, rq, modes);
     else
         x->errors = 0; /* this is not an error of EXEC or of the script */
+    x->worker->growth.queued_out = outer;
+    if (__builtin_expect(x->session->producer != producer, 0))
+        finish_long_reply(x);
 }

@@ -12,7 +12,6 @@
 #include "server/command/run.h"
 #include "server/net/group_io.h"
 #include "server/net/memory.h"
-#include "server/net/overload.h"
 #include "server/store/eviction/own_writes.h"
 
 enum { BRIEF_LEN = 64 }; /* before a transaction with more requests, the replies to other clients are sent */
@@ -88,7 +87,6 @@ struct progress {
     struct admission admission;
     bool refused;    /* there was no memory for the first write, so the others are refused, too */
     size_t reply_at; /* the bytes of the output before the reply, with those of blobs */
-    size_t told;     /* see overload_grow() */
 };
 
 static void run_queued(struct exec *x, struct queued *q, struct progress *p)
@@ -118,9 +116,9 @@ static void answer_queued(struct exec *x, struct queued *q, struct progress *p)
 {
     size_t mark = out_mark(x->out), pins = x->out->pins_len;
     bool is_too_long =
-        pieces_are_for_link(x) && mark + x->out->pinned_bytes > p->reply_at + x->worker->reply_max;
+        pieces_are_for_link(x) &&
+        (mark + x->out->pinned_bytes > p->reply_at + x->worker->reply_max || x->worker->growth.stops_answer);
 
-    overload_grow(x->server, &p->told, mark);
     x->db = server_db(x->server, x->session->db);
     if (x->gathered == NULL) {
         run_queued(x, q, p);

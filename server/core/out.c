@@ -10,13 +10,16 @@
  * (3) After a failure, nothing in the buffer is ever sent. */
 #include "server/core/out.h"
 
+#include <malloc.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "server/base/check.h"
 #include "server/base/process/spent_pages.h"
+#include "server/core/out_meter.h"
 
 enum {
     FIRST_CAPACITY = 4096,
@@ -29,6 +32,16 @@ enum {
  * pages only use memory after the first failure. */
 static uint8_t swallow[SWALLOW_BYTES];
 
+_Thread_local const struct out_meter *out_meter;
+
+static size_t metered_bytes(const struct out *out, size_t cap)
+{
+    bool is_metered =
+        cap > OUT_METER_STEP && out_meter != NULL && (out->limit != 0 || out == out_meter->also);
+
+    return is_metered ? cap - OUT_METER_STEP : 0;
+}
+
 static void forget_pins(struct out *out)
 {
     for (size_t i = 0; i < out->pins_len; i++)
@@ -39,6 +52,8 @@ static void forget_pins(struct out *out)
 
 static void free_data(struct out *out)
 {
+    if (metered_bytes(out, out->cap) > 0)
+        out_meter->release(out_meter->arg, metered_bytes(out, out->cap));
     if (out->data != swallow)
         free(out->data);
     out->data = NULL;
@@ -67,9 +82,8 @@ static bool over_limit(struct out *out, size_t more)
 /* Like realloc(), but a very long reply is not in memory twice. */
 static uint8_t *reallocate(const struct out *out, size_t cap)
 {
-    enum { VERY_LONG = 8 << 20 };
     struct slice bytes = {out->data, out->cap};
-    struct spent_pages *spent = out->cap >= VERY_LONG ? spent_pages_new(bytes) : NULL;
+    struct spent_pages *spent = spent_pages_new(bytes);
     uint8_t *data;
 
     if (spent == NULL)
@@ -80,6 +94,25 @@ static uint8_t *reallocate(const struct out *out, size_t cap)
     }
     spent_pages_free(&spent);
     return data;
+}
+
+/* The allocation doubles, but a page takes memory only when it is written. So `cap` follows in steps, and
+ * each one is reported. Returns false if the buffer has to fail. */
+static bool grow_metered(struct out *out, size_t need, size_t allocated)
+{
+    size_t cap = MIN(allocated, need + OUT_METER_STEP);
+    size_t more = metered_bytes(out, cap) - metered_bytes(out, out->cap);
+    uint8_t *data = out->data;
+
+    if (!out_meter->take(out_meter->arg, more, out->limit != 0)) {
+        out->over = true;
+        return false;
+    }
+    if (malloc_usable_size(data) < cap && (data = reallocate(out, allocated)) == NULL)
+        return false;
+    out->data = data;
+    out->cap = cap;
+    return true;
 }
 
 uint8_t *out_grow(struct out *out, size_t n)
@@ -105,6 +138,11 @@ uint8_t *out_grow(struct out *out, size_t n)
         cap *= 2;
     if (out->limit != 0 && cap > out->limit)
         cap = need > out->limit ? need : out->limit;
+    if (metered_bytes(out, cap) > 0) {
+        if (!grow_metered(out, need, cap))
+            fail(out);
+        return n <= out->cap - out->len ? out->data + out->len : NULL;
+    }
     if ((data = reallocate(out, cap)) == NULL) {
         fail(out);
         return n <= out->cap ? out->data : NULL;
@@ -254,9 +292,20 @@ void out_clear(struct out *out, size_t keep)
     out->over = false;
 }
 
-/* Appends the unsent rest of `from` to `to`, piece by piece. */
+void out_append_spent(struct out *out, struct slice bytes, struct spent_pages *spent)
+{
+    for (size_t at = 0; at < bytes.len; at += OUT_METER_STEP) {
+        struct slice part = {bytes.data + at, MIN(bytes.len - at, OUT_METER_STEP)};
+
+        out_append(out, part.data, part.len);
+        spent_pages_add(spent, part);
+    }
+}
+
+/* Appends the unsent rest of `from` to `to`, piece by piece. A very long reply is not in memory twice. */
 static void copy_rest(struct out *to, struct out *from)
 {
+    struct spent_pages *spent = spent_pages_new((struct slice){from->data, from->len});
     size_t skip = from->sent, at = 0;
     struct iovec piece;
     int n;
@@ -267,7 +316,7 @@ static void copy_rest(struct out *to, struct out *from)
         n = 0;
         add_piece(&piece, &n, 1, from->data + at, pin->at - at, &skip);
         if (n > 0)
-            out_append(to, piece.iov_base, piece.iov_len);
+            out_append_spent(to, (struct slice){piece.iov_base, piece.iov_len}, spent);
         n = 0;
         add_piece(&piece, &n, 1, pin->bytes.data, pin->bytes.len, &skip);
         if (n > 0) {
@@ -280,7 +329,8 @@ static void copy_rest(struct out *to, struct out *from)
     if (from->len > at)
         add_piece(&piece, &n, 1, from->data + at, from->len - at, &skip);
     if (n > 0)
-        out_append(to, piece.iov_base, piece.iov_len);
+        out_append_spent(to, (struct slice){piece.iov_base, piece.iov_len}, spent);
+    spent_pages_free(&spent);
 }
 
 /* Removes sent bytes from the beginning of the buffer. Otherwise a buffer that is never empty would grow for
@@ -312,7 +362,8 @@ static void trim(struct out *out)
     enum { SPARE_MAX = 1 << 20, SPARE = 64 * 1024 };
     uint8_t *data;
 
-    if (out->cap - out->len > SPARE_MAX && (data = realloc(out->data, out->len + SPARE)) != NULL) {
+    if (out->cap > SPARE_MAX && malloc_usable_size(out->data) - out->len > SPARE_MAX &&
+        (data = realloc(out->data, out->len + SPARE)) != NULL) {
         out->data = data;
         out->cap = out->len + SPARE;
     }
@@ -339,7 +390,7 @@ void out_move(struct out *to, struct out *from)
     if (!to->failed && to->sent >= out_pending(to))
         forget_sent(to);
     copy_rest(to, from);
-    out_clear(from, SIZE_MAX);
+    out_clear(from, SPENT_BUFFER_MIN);
 }
 
 void out_split(struct out *from, size_t mark, size_t pins, struct out *to)

@@ -46,6 +46,9 @@ static inline void out_commit(struct out *out, const uint8_t *end)
     out->len = (size_t)(end - out->data);
 }
 void out_append(struct out *out, const void *data, size_t n);
+/* Like out_append(), but frees the pages of `bytes` meanwhile; base/process/spent_pages.h. */
+struct spent_pages;
+void out_append_spent(struct out *out, struct slice bytes, struct spent_pages *spent);
 /* Appends at most 511 bytes. A longer text is cut. */
 void out_format(struct out *out, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Appends bytes of a blob without copying them. Takes over the caller's pin. */

@@ -16,6 +16,7 @@
 #include "server/base/process/stop_signals.h"
 #include "server/base/timers.h"
 #include "server/core/exec.h"
+#include "server/core/out_meter.h"
 #include "server/core/stats/last_loss.h"
 #include "server/core/login/refused_clients.h"
 #include "server/core/post.h"
@@ -81,6 +82,17 @@ struct overload {
     /* For net/flow/backpressure.h: the unread replies of clients; how much they may take before requests
      * wait; and how much if they are read slowly. A budget of 0 means no limit. */
     _Atomic uint64_t replies, budget, ceiling;
+    _Atomic uint64_t growing; /* the sum of growth.bytes of all workers */
+};
+
+/* The memory of the requests that a worker is executing; net/flow/growth.h. */
+struct growth {
+    struct out_meter meter;
+    size_t bytes, peak_bytes;
+    uint64_t resident_before; /* of the process, when they began to grow */
+    bool is_in_script, script_has_written;
+    bool stops_answer; /* the buffer of a link must not fail, so the current answer counts as too long */
+    const struct out *queued_out; /* during command_run_queued(); see collection/long_reply.h */
 };
 
 /* What a worker knows about the unread replies of its clients; net/flow/backpressure.h. */
@@ -88,9 +100,11 @@ struct backpressure {
     bool is_on;         /* the replies of all clients take so much memory that requests may have to wait */
     bool is_impatient;  /* clients from the queue are closed unless they read at once */
     bool has_misjudged; /* a reply was much longer than its guess */
+    uint8_t stalled;    /* how many of them were closed in a row, at most STALLED_MAX */
     struct conn *queue, *holders;      /* the oldest ones are the first */
     size_t bytes, reserve_bytes;       /* of the holders, and the part of it that is in the reserve */
     size_t recent_bytes;               /* about the length of the latest long replies */
+    size_t grown_bytes;                /* the memory that the latest large request took while it ran */
     int64_t moved_ms;                  /* when a waiting request or link last got a part of the budget */
     int64_t waited_ms, link_waited_ms; /* when anything was last found waiting, and when a link was */
     /* Keys for which other nodes are being asked: now, at most, and the peak since peak_ms. */
@@ -354,6 +368,7 @@ struct worker {
     post_address bcast_writer;
     struct timers timers;
     struct backpressure backpressure;
+    struct growth growth;
     instant now; /* the time at the beginning of this turn */
     /* `now` on the steady clock, which nobody can set; timers and deadlines use it. */
     instant steady;

@@ -171,14 +171,19 @@ static void tell_store(struct server *server, uint64_t other)
     charge_store(server, other);
 }
 
-void memory_let_go(struct server *server, uint64_t bytes)
+void memory_let_go_while_locked(struct server *server, uint64_t bytes)
 {
     uint64_t before = atomic_load_explicit(&server->other_bytes, memory_order_relaxed);
 
     while (!atomic_compare_exchange_weak_explicit(&server->other_bytes, &before, minus(before, bytes),
                                                   memory_order_relaxed, memory_order_relaxed))
         ;
-    charge_store(server, minus(before, bytes));
+}
+
+void memory_let_go(struct server *server, uint64_t bytes)
+{
+    memory_let_go_while_locked(server, bytes);
+    charge_store(server, atomic_load_explicit(&server->other_bytes, memory_order_relaxed));
 }
 
 void memory_becomes_value(struct worker *w, uint64_t bytes)
@@ -239,6 +244,14 @@ void memory_take(struct server *server, uint64_t bytes)
     charge_store(server,
                  atomic_fetch_add_explicit(&server->other_bytes, bytes, memory_order_relaxed) + bytes);
     memory_make_way(server, bytes);
+}
+
+void memory_take_while_locked(struct server *server, uint64_t bytes, bool makes_room)
+{
+    uint64_t other = atomic_fetch_add_explicit(&server->other_bytes, bytes, memory_order_relaxed) + bytes;
+
+    if (makes_room)
+        store_try_to_give_way(server->store, minus(other, backpressure_beside_maxmemory(server)), 2 * bytes);
 }
 
 /* What the heap contained at the start, without the memory of the store. This is not used by clients. Most of

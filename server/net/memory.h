@@ -55,6 +55,9 @@ static inline void memory_use_buffer(struct server *server, uint32_t *used, size
 /* Reports that a client's buffers have grown by so many bytes. The store learns this at once, because many
  * simultaneous uploads could otherwise exceed maxmemory between two measurements. */
 void memory_take(struct server *server, uint64_t bytes);
+/* Like memory_take() and memory_let_go(), for a caller that may have locked a shard. */
+void memory_take_while_locked(struct server *server, uint64_t bytes, bool makes_room);
+void memory_let_go_while_locked(struct server *server, uint64_t bytes);
 /* The caller is about to write to this many bytes of new pages. If the store uses more memory than it may, it
  * frees at least as much before other threads take more. */
 void memory_make_way(struct server *server, uint64_t bytes);

@@ -119,13 +119,6 @@ void overload_moved(struct worker *w, uint64_t bytes)
     w->store_busy = true;
 }
 
-void overload_grow_more(struct server *server, size_t *told, size_t bytes)
-{
-    memory_take(server, bytes - *told);
-    store_give_way(server->store, bytes - *told);
-    *told = bytes;
-}
-
 void overload_close(struct conn *c)
 {
     struct worker *w = c->worker;

@@ -24,16 +24,6 @@ void overload_measure(struct server *server, const struct store_stats *stats);
  * amount, this function measures at once, because the next tick may come too late. New data may also have
  * evicted values that other clients are still reading. */
 void overload_moved(struct worker *worker, uint64_t bytes);
-/* Call it while a single request takes more and more memory, at a moment when no shard is locked. It has
- * `bytes` now. Beyond some megabytes, the store makes room for them. *told is 0 at first. */
-void overload_grow_more(struct server *server, size_t *told, size_t bytes);
-static inline void overload_grow(struct server *server, size_t *told, size_t bytes)
-{
-    enum { GROWTH_BYTES = 8 << 20 };
-
-    if (__builtin_expect(bytes >= *told + GROWTH_BYTES, 0))
-        overload_grow_more(server, told, bytes);
-}
 /* Closes the largest connections of this worker while the clients together use too much memory and no other
  * worker has a larger connection. Call it between two turns of the worker. */
 void overload_shed(struct worker *worker);

@@ -16,6 +16,7 @@
 #include "server/core/pause.h"
 #include "server/core/login/address_limit.h"
 #include "server/core/state.h"
+#include "server/net/flow/growth.h"
 #include "server/net/group_io.h"
 #include "server/net/handshakes.h"
 #include "server/net/memory.h"
@@ -187,7 +188,9 @@ static enum dispatch_status answer(struct conn *c, struct dispatch_input *in)
     if (conn_is_link(c))
         /* its requests may have to run alone, so replies must not wait for them */
         group_io_send(c->worker->group_io);
+    growth_begin(c->worker);
     status = conn_is_link(c) ? hooks.link_dispatch(c->worker, in) : hooks.dispatch(c->worker, in);
+    growth_end(c->worker);
     c->worker->serving = NULL;
     withheld_note_seen(&c->worker->exec, &c->session);
     if (c->session.journal_seen != seen && !conn_is_link(c)) {

@@ -5,7 +5,10 @@
 #include "server/core/state.h"
 #include "server/core/transaction.h"
 
-enum { MEMBER_BYTES = 2048 /* for a request that takes a few members of a collection */ };
+enum {
+    MEMBER_BYTES = 2048, /* for a request that takes a few members of a collection */
+    SCRIPT_COPIES = 3,   /* of long values: in the reply of a call, in Lua, and in the script's reply */
+};
 
 struct guess {
     size_t bytes;
@@ -34,6 +37,7 @@ static void add_request(struct guess *g, struct exec *x, int db, const struct co
 {
     uint8_t room[COMMAND_KEY_ROOM];
     struct key_words keys;
+    size_t before = g->bytes;
 
     if (!may_return_values(c))
         return;
@@ -55,6 +59,8 @@ static void add_request(struct guess *g, struct exec *x, int db, const struct co
             g->bytes += found.len;
         }
     }
+    if ((c->flags & CMD_MOVABLE_KEYS) && g->bytes - before > OUT_METER_STEP)
+        g->bytes = before + (g->bytes - before) * SCRIPT_COPIES;
 }
 
 /* The replies of a transaction come all at once, so a batch that only queues requests has none. */
@@ -96,7 +102,8 @@ struct reply_guess reply_guess(struct worker *w, const struct session *s)
         return (struct reply_guess){0};
     g = guess_batch(w, s);
     return (struct reply_guess){
-        .bytes = g.is_vague && b->has_misjudged ? MAX(g.bytes, b->recent_bytes) : g.bytes,
+        .bytes =
+            g.is_vague && b->has_misjudged ? MAX(g.bytes, MAX(b->recent_bytes, b->grown_bytes)) : g.bytes,
         .remote_keys = w->links != NULL && g.absent > BACKPRESSURE_FEW_KEYS ? g.absent : 0};
 }
 

@@ -650,6 +650,8 @@ void store_set_other_bytes(struct store *store, uint64_t bytes);
 /* Returns about so many bytes to the system now, if the store uses more than its limit allows. Call this
  * before allocating memory elsewhere, because store_tick() would do it, but perhaps too late. */
 void store_give_way(struct store *store, uint64_t bytes);
+/* Does both for a caller that may have locked a shard. Shards that stay locked are left out. */
+void store_try_to_give_way(struct store *store, uint64_t other_bytes, uint64_t bytes);
 /* Call this if malloc() fails, even if the store is below its limit. It evicts items until malloc() has
  * about so many bytes again. */
 void store_free_blobs(struct store *store, uint64_t bytes);

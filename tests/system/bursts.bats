@@ -34,3 +34,34 @@ play()
 @test "CONFIG SET keep needs little memory to move the items of a full node, and evicts none of them" {
     play keep
 }
+
+@test "neither does it evict them while the journal is on" {
+    play keep_with_journal
+}
+
+@test "a client that reads only after its whole pipeline does not wait for a stalled one" {
+    play writer_beside_stalled_client
+}
+
+# bats test_tags=extended
+@test "slow readers are not closed together with clients that never read" {
+    play slow_readers
+}
+
+@test "a burst of scripts with long replies evicts few items of a full node" {
+    play scripts_in_full_node
+}
+
+@test "a single script or transaction cannot exceed the memory limit of a node that evicts nothing" {
+    play huge_requests
+}
+
+# bats test_tags=extended
+@test "neither can huge replies that other nodes write" {
+    play huge_answers
+}
+
+# bats test_tags=extended
+@test "a full cache makes room while it writes a huge list in one piece" {
+    play huge_list
+}

@@ -6,7 +6,7 @@
 #include "server/net/group_io.h"
 #include "server/push/park.h"
 
-enum { SHORT_BYTES = 4 * 1024, PIECE_BYTES = 128 * 1024 };
+enum { SHORT_BYTES = 4 * 1024, PIECE_BYTES = 128 * 1024, LOCKED_BYTES = 4 << 20 };
 
 struct long_rest {
     struct producer producer; /* must be the first member, because the session has a pointer to it */
@@ -37,6 +37,7 @@ static void end(struct producer *producer)
 void long_reply(struct exec *x, struct blob *blob, long_reply_some *some, void *rest, size_t size)
 {
     bool takes_turns = blob != NULL && exec_may_park(x) && !x->scripted && x->session->replies == REPLY_ON;
+    size_t most = SIZE_MAX;
     struct long_rest *r;
 
     if (blob != NULL) {
@@ -46,7 +47,11 @@ void long_reply(struct exec *x, struct blob *blob, long_reply_some *some, void *
          * locked. */
         group_io_send(x->worker->group_io);
     }
-    if (!some(x, rest, takes_turns ? piece(x) : SIZE_MAX))
+    if (takes_turns)
+        most = piece(x);
+    else if (blob != NULL && x->out == x->worker->growth.queued_out && x->session->producer == NULL)
+        most = x->out->len + LOCKED_BYTES;
+    if (!some(x, rest, most))
         return;
     if ((r = malloc(sizeof *r + size)) == NULL) {
         x->out->failed = true;

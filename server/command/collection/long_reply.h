@@ -7,7 +7,8 @@
  * collection, and a client that changes a pinned collection gets a copy (writing_own() in access.c).
  *
  * The reply is written at once if the collection is small, in a transaction or a script, and if the client
- * has turned replies off. */
+ * has turned replies off. But the store cannot make room while the shard is locked. So after some megabytes,
+ * command_run_queued() writes the rest. */
 #ifndef CORRAL_COMMAND_COLLECTION_LONG_REPLY_H
 #define CORRAL_COMMAND_COLLECTION_LONG_REPLY_H
 

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "server/base/process/spent_pages.h"
 #include "server/command/arguments.h"
 #include "server/command/collection/elements.h"
 #include "server/command/dump/payload.h"
@@ -12,6 +13,7 @@
 #include "server/core/state.h"
 #include "server/filter/bloom.h"
 #include "server/filter/quotient.h"
+#include "server/net/flow/growth.h"
 #include "server/store/eviction/moved.h"
 #include "server/store/packing/repack.h"
 
@@ -81,6 +83,17 @@ struct extras {
 };
 enum { TAG_BYTES = 8 };
 
+/* Like reply_bulk(), but a long payload is not in memory twice. Its bytes are gone afterwards. */
+static void reply_and_spend(struct exec *x, struct slice payload)
+{
+    struct spent_pages *spent = spent_pages_new(payload);
+
+    out_commit(x->out, resp_put_bulk_header(out_room(x->out, RESP_HEADER_MAX), payload.len));
+    out_append_spent(x->out, payload, spent);
+    out_append(x->out, "\r\n", 2);
+    spent_pages_free(&spent);
+}
+
 static void reply_with_extras(struct exec *x, struct slice payload, const struct extras *extras)
 {
     uint8_t tags[STORE_TAGS_MAX * TAG_BYTES], *end = tags;
@@ -88,7 +101,7 @@ static void reply_with_extras(struct exec *x, struct slice payload, const struct
     for (unsigned i = 0; i < extras->tags.len; i++)
         end = number_put(end, extras->tags.tags[i], TAG_BYTES);
     reply_array(x, 3);
-    reply_bulk(x, payload);
+    reply_and_spend(x, payload);
     reply_integer(x, extras->flags);
     reply_bulk(x, (struct slice){tags, (size_t)(end - tags)});
 }
@@ -156,18 +169,19 @@ static void reply_payload(struct exec *x, struct out *payload, enum payload_type
         if (extras != NULL)
             reply_with_extras(x, (struct slice){payload->data, payload->len}, extras);
         else
-            reply_bulk(x, (struct slice){payload->data, payload->len});
+            reply_and_spend(x, (struct slice){payload->data, payload->len});
     }
     out_free(payload);
 }
 
-/* Replies with null if the key does not hold a collection. */
-static void dump_collection(struct exec *x, const struct key *key, const struct extras *extras)
+/* Replies with null if the key does not hold a collection. It had about `len` bytes a moment ago. */
+static void dump_collection(struct exec *x, const struct key *key, size_t len, const struct extras *extras)
 {
     struct out payload = {.limit = x->out->limit};
     enum payload_type type;
     struct reading r;
 
+    growth_prepare(x->worker, len);
     if (reading_open(x, key, COLLECTION_ANY, &r) != ACCESS_FOUND) {
         reply_null(x);
         return;
@@ -212,7 +226,7 @@ void cmd_dump(struct exec *x, struct request *rq)
     while (status != PEEK_MISS && !store_peek_ok(&peek));
     state = status == PEEK_MISS ? ITEM_LIVE : peek.state;
     if (state_is_collection(state))
-        dump_collection(x, &key, NULL);
+        dump_collection(x, &key, peek.len, NULL);
     else if (state_is_filter(state))
         refuse_filter(x);
     else
@@ -256,7 +270,7 @@ void corral_dump(struct exec *x, struct request *rq)
     if (state_shows(state))
         reply_payload(x, &payload, PAYLOAD_STRING, &extras);
     else if (state_is_collection(state))
-        dump_collection(x, &key, &extras);
+        dump_collection(x, &key, value.len, &extras);
     else if (state_is_filter(state))
         refuse_filter(x);
     else

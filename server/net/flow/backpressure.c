@@ -15,12 +15,14 @@
 
 enum {
     HOLDER_BYTES = 32 * 1024, /* fewer unread bytes are not worth counting */
-    FREE_BYTES = 8 << 20,     /* no item is evicted for so many */
+    FREE_BYTES = 24 << 20,    /* no item is evicted for so many */
+    BUDGET_MIN = 4 << 20,
     MAX_WAIT_MS = 3000,
     LINK_MAX_WAIT_MS = 500, /* all answers of the other node wait behind the long one */
     GRACE_MS = BACKLOG_LOOK_MS,
-    CALM_MS = 100, /* the pressure is over if nothing has waited for so long */
-    LOOK_MS = 2,   /* the holders of other workers do not wake this one */
+    STALLED_MAX = 7, /* halves MAX_WAIT_MS to GRACE_MS */
+    CALM_MS = 100,   /* the pressure is over if nothing has waited for so long */
+    LOOK_MS = 2,     /* the holders of other workers do not wake this one */
 };
 
 /* ---- the budget ---- */
@@ -42,8 +44,7 @@ void backpressure_measure(struct server *server, const struct store_stats *stats
     enum { EVICTED_PART = 32, BEYOND_MAXMEMORY = 12 << 20 };
     uint64_t limit = server_client_bytes_max(server), replies = minus(all_replies(server), FREE_BYTES);
     uint64_t spare = minus(stats->capacity_bytes + replies, stats->value_bytes), ceiling = limit / 4 * 3;
-    uint64_t budget =
-        MAX(spare / 2, MAX(server_memory_limit(&server->options) / EVICTED_PART, FREE_BYTES / 2));
+    uint64_t budget = MAX(spare / 2, MAX(server_memory_limit(&server->options) / EVICTED_PART, BUDGET_MIN));
 
     if (store_may_be_full(server->store)) {
         uint64_t room = minus(store_room_for_unevictable(server->store, 0) + replies,
@@ -65,8 +66,9 @@ uint64_t backpressure_budget(const struct server *server)
 uint64_t backpressure_beside_maxmemory(const struct server *server)
 {
     int64_t sockets = atomic_load_explicit(&server->overload.sockets, memory_order_relaxed);
+    uint64_t growing = atomic_load_explicit(&server->overload.growing, memory_order_relaxed);
 
-    return MIN(all_replies(server) + (uint64_t)sockets, FREE_BYTES);
+    return MIN(all_replies(server) + (uint64_t)sockets + growing, FREE_BYTES);
 }
 
 static bool is_below_ceiling(const struct server *server, uint64_t bytes)
@@ -80,17 +82,24 @@ static uint64_t share_of(const struct worker *w)
     return backpressure_budget(w->server) / w->server->workers_len / 2;
 }
 
-/* A client's own replies do not count against it. Nor does all of a huge guess, because such a reply is
- * usually written in pieces. */
+/* A huge reply is usually written in pieces. So such a guess counts only as far as a recent request has
+ * really taken so much. */
+static size_t believed(const struct worker *w, size_t expected)
+{
+    return MIN(expected, MAX(backpressure_budget(w->server), w->backpressure.grown_bytes));
+}
+
+/* A client's own replies do not count against it. */
 static bool fits_budget(const struct conn *c, size_t expected)
 {
     const struct worker *w = c->worker;
     const struct backpressure *b = &w->backpressure;
     uint64_t ignored = b->reserve_bytes + (c->backpressure.uses_reserve ? 0 : c->backpressure.counted);
     uint64_t budget = backpressure_budget(w->server), others = minus(all_replies(w->server), ignored);
-    uint64_t then = others + MIN(expected, budget);
+    uint64_t then = others + believed(w, expected);
 
-    return then <= budget || (minus(b->bytes, ignored) <= share_of(w) && is_below_ceiling(w->server, then));
+    return then <= budget || (minus(b->bytes, ignored) <= share_of(w) &&
+                              (others <= budget / 2 || is_below_ceiling(w->server, then)));
 }
 
 static bool fits_reserve(const struct worker *w, size_t expected, int64_t max_wait_ms)
@@ -213,6 +222,12 @@ static bool fits_window(struct worker *w, size_t keys)
 
 /* ---- accounting ---- */
 
+static void become_patient(struct backpressure *b)
+{
+    b->is_impatient = false;
+    b->stalled = 0;
+}
+
 static bool asks_other_nodes(const struct conn *c)
 {
     return c->session.queue != NULL || c->session.gather != NULL;
@@ -247,7 +262,7 @@ void backpressure_account(struct conn *c, size_t bytes)
     if (p->keys != 0 && !asks_other_nodes(c))
         end_keys(c);
     if (bytes == 0 && p->bytes > 0 && p->has_waited)
-        b->is_impatient = false; /* the clients in the queue do read */
+        become_patient(b); /* the clients in the queue do read */
     p->bytes = bytes;
     count(c, p->uses_reserve);
     if (b->is_on && b->timer.place == 0)
@@ -281,22 +296,58 @@ static void admit(struct conn *c, size_t expected, enum admission admission)
 {
     struct worker *w = c->worker;
 
-    c->backpressure.expected = MIN(expected, backpressure_budget(w->server));
+    c->backpressure.expected = believed(w, expected);
     c->backpressure.admitted_ms = w->ticks_ms;
     count(c, admission == INTO_RESERVE);
 }
 
-/* Returns the oldest holder that has neither read nor sent anything for so long, or NULL. */
+static size_t in_socket(const struct conn *c, unsigned long queue)
+{
+    int bytes = 0;
+
+    return ioctl(c->session.fd, queue, &bytes) == 0 && bytes > 0 ? (size_t)bytes : 0;
+}
+
+/* Returns true if the client may be unable to read, because it is still writing its pipeline. */
+static bool is_writing(const struct conn *c)
+{
+    enum { BLOCKED_BYTES = 4096 }; /* a Unix socket is full after a few hundred short writes */
+
+    return in_socket(c, SIOCINQ) >= BLOCKED_BYTES;
+}
+
+/* If the client does not read, all bytes are soon acknowledged or unsent. Unix sockets have no such state. */
+static bool waits_for_network(const struct conn *c)
+{
+    int unsent = 0;
+
+    return ioctl(c->session.fd, SIOCOUTQNSD, &unsent) == 0 && in_socket(c, SIOCOUTQ) > (size_t)unsent;
+}
+
+/* Rule 5. One stalled client says little about the next one, so each of them only halves the time. */
+static bool has_stalled(const struct conn *c, int64_t ms)
+{
+    const struct worker *w = c->worker;
+    int64_t active_ms = atomic_load_explicit(&c->session.last_active_ms, memory_order_relaxed);
+    int64_t idle_ms = w->ticks_ms - MAX(c->taken_ms, active_ms);
+
+    if (c->session.modes & SESSION_SUBSCRIBED)
+        return idle_ms >= BACKLOG_LAST_MS;
+    if (idle_ms >= MAX_WAIT_MS)
+        return true;
+    if (c->backpressure.has_waited)
+        ms = MAX(ms >> w->backpressure.stalled, GRACE_MS);
+    return idle_ms >= ms && !waits_for_network(c) && !is_writing(c);
+}
+
+/* Returns the oldest holder that has neither read nor sent anything for so long, or NULL. With 0, any holder
+ * will do. */
 static struct conn *find_stalled(const struct conn *except, int64_t ms)
 {
     const struct worker *w = except->worker;
 
     for (struct conn *c = w->backpressure.holders; c != NULL; c = c->backpressure.holder_next) {
-        int64_t active_ms = atomic_load_explicit(&c->session.last_active_ms, memory_order_relaxed);
-        bool is_suspect = w->backpressure.is_impatient && c->backpressure.has_waited;
-
-        if (c != except && c->backpressure.bytes > 0 && c->taken_ms != 0 &&
-            w->ticks_ms - MAX(c->taken_ms, active_ms) >= (is_suspect ? MIN(ms, GRACE_MS) : ms))
+        if (c != except && c->backpressure.bytes > 0 && c->taken_ms != 0 && (ms == 0 || has_stalled(c, ms)))
             return c;
     }
     return NULL;
@@ -343,6 +394,7 @@ static enum admission make_way(struct conn *c, size_t expected, int64_t since_ms
             return MUST_WAIT;
         if ((stalled = find_stalled(c, max_wait_ms)) != NULL) {
             b->is_impatient = true;
+            b->stalled = MIN(b->stalled + 1, STALLED_MAX);
             overload_close(stalled);
         } else if (is_link) {
             b->is_impatient = true;
@@ -398,25 +450,18 @@ static void on_timer(struct timer *timer)
 
     serve_queue(w);
     if (b->queue == NULL && w->ticks_ms - b->waited_ms >= CALM_MS) {
-        b->is_impatient = false;
+        become_patient(b);
         b->is_on = is_tight(w->server);
     }
     if (b->is_on) {
         look_in(w, b->queue != NULL ? LOOK_MS : CALM_MS);
     } else {
         b->has_misjudged = false;
-        b->recent_bytes = 0;
+        b->recent_bytes = b->grown_bytes = 0;
     }
 }
 
 /* ---- asking ---- */
-
-static size_t in_socket(const struct conn *c, unsigned long queue)
-{
-    int bytes = 0;
-
-    return ioctl(c->session.fd, queue, &bytes) == 0 && bytes > 0 ? (size_t)bytes : 0;
-}
 
 static bool fits_socket(const struct conn *c, size_t expected)
 {
@@ -425,15 +470,33 @@ static bool fits_socket(const struct conn *c, size_t expected)
     return bytes <= BACKPRESSURE_SHORT_BYTES && bytes + in_socket(c, SIOCOUTQ) <= BACKPRESSURE_SHORT_BYTES;
 }
 
-/* Rule 4. The largest of such clients goes first, because it frees its memory only when it has finished. */
+/* Only other writers count, because a holder that has simply stalled would never finish. */
+static bool is_largest_writer(const struct conn *c)
+{
+    enum { WRITER_MS = 20 * BACKLOG_LOOK_MS }; /* it asks at each check */
+    const struct worker *w = c->worker;
+
+    for (const struct conn *o = w->backpressure.holders; o != NULL; o = o->backpressure.holder_next) {
+        if (o->client_memory.class > c->client_memory.class &&
+            w->ticks_ms - o->backpressure.wrote_ms < WRITER_MS)
+            return false;
+    }
+    return true;
+}
+
+/* Rule 4. The largest of such clients goes first, because it frees its memory only when it has finished. If
+ * the others stay above the ceiling, maxmemory-clients decides in the end. */
 static bool must_finish_writing(struct conn *c, size_t expected)
 {
-    enum { BLOCKED_BYTES = 4096 }; /* a Unix socket is full after a few hundred short writes */
     struct worker *w = c->worker;
+    int64_t idle_ms = w->ticks_ms - c->taken_ms;
 
-    return w->ticks_ms - c->taken_ms >= GRACE_MS && in_socket(c, SIOCINQ) >= BLOCKED_BYTES &&
-           (fits_budget(c, expected) ||
-            (c->client_memory.class == client_memory_class(&w->memories) &&
+    if (idle_ms < GRACE_MS || !is_writing(c))
+        return false;
+    c->backpressure.wrote_ms = w->ticks_ms;
+    return fits_budget(c, expected) ||
+           (is_largest_writer(c) &&
+            (idle_ms >= MAX_WAIT_MS ||
              is_below_ceiling(w->server, minus(all_replies(w->server), c->backpressure.counted))));
 }
 
@@ -491,9 +554,13 @@ bool backpressure_admits_answer(struct conn *c, size_t bytes, int64_t since_ms)
     struct worker *w = c->worker;
     struct backpressure *b = &w->backpressure;
     enum admission admission;
+    bool is_huge = bytes > backpressure_budget(w->server);
 
+    if (is_huge)
+        b->grown_bytes = MAX(b->grown_bytes, bytes);
     /* The first part of a reply frees its memory only when the others have arrived. */
-    if (c->session.asks_bytes >= BACKPRESSURE_SHORT_BYTES || c->backpressure.admitted_ms != 0 ||
+    if (c->session.asks_bytes >= BACKPRESSURE_SHORT_BYTES ||
+        (c->backpressure.admitted_ms != 0 && (!is_huge || c->backpressure.expected >= bytes / 2)) ||
         conn_is_spared(c))
         return true;
     if (since_ms != 0)

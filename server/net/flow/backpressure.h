@@ -13,8 +13,9 @@
  *     requests. If the pressure lasts, the reserve takes one reply of any length.
  * (4) A client that reads only after it has written its whole pipeline goes on (backlog.h).
  * (5) Every wait ends. If the queue has not moved for three seconds, or a link for half a second, holders
- *     that have read nothing in this time are closed. Those that follow them from the queue have to read at
- *     once. So no node depends on the clients of another one for long.
+ *     that have read nothing in this time are closed. Each of them halves the time for those that follow from
+ *     the queue. So no node depends on the clients of another one for long. A client that waits for the
+ *     network or is still writing always gets three seconds, and a subscriber ten.
  * (6) The sizes of other nodes' values are unknown until they arrive. So a burst of reads with many keys
  *     begins like TCP's slow start: a *window* limits the keys that are being asked for. It has room for
  *     twice the usual number, grows with each reply, and doubles every 20 ms if none arrives. */
@@ -52,13 +53,14 @@ struct backpressure_client {
     int64_t holds_ms;              /* since when `counted` is not 0 */
     int64_t queued_ms;             /* since when it is in the queue, in ticks; 0: it is not */
     int64_t admitted_ms;           /* when the reply that `expected` counts for began; 0: none */
+    int64_t wrote_ms;              /* when it was last found blocked in writing; rule 4 */
     bool is_stopped;               /* during a turn: its next request must wait */
     bool has_turn;                 /* it has left the queue, and its requests run next */
     bool has_waited, uses_reserve; /* how it has become a holder */
     bool seemed_short;             /* rule 1 has admitted its last request */
 };
 
-/* Call these two only if worker->backpressure.is_on. */
+/* Call these two only if worker->backpressure.is_on, or for an answer that exceeds the budget. */
 
 /* Returns true if the client's next requests may be executed now. Otherwise the caller must leave them in the
  * input, and end the turn with DISPATCH_FULL. */

@@ -48,8 +48,9 @@ void inbound_run_bundle(struct worker *w, struct inbound *inbound, unsigned firs
         }
         len = out->len - at - PEER_RESULT_HEAD + out->pinned_bytes - before;
         inbound->round_order.bytes += len;
-        if (len > w->reply_max)
+        if (len > w->reply_max || w->growth.stops_answer)
             *status = PEER_TOO_LONG;
+        w->growth.stops_answer = false;
         if (*status != PEER_OK) {
             out_cut(out, at + PEER_RESULT_HEAD, pins);
             len = 0;

@@ -398,7 +398,7 @@ static uint32_t max_wait_for(const struct worker *w, const struct session *s)
  * continues for the other clients. */
 static bool is_too_long(const struct worker *w, const struct out *out, size_t mark, size_t pinned)
 {
-    return out->len - mark + out->pinned_bytes - pinned > w->reply_max;
+    return out->len - mark + out->pinned_bytes - pinned > w->reply_max || w->growth.stops_answer;
 }
 
 /* Writes the rest of a long reply. If the producer first has to go through all items, for example for KEYS,
@@ -457,6 +457,7 @@ static bool answer(struct worker *w, const struct inbound *inbound, struct entry
     if (asked->header.flags & PEER_NOLOOP)
         push_flush(w); /* sends the invalidations for earlier changes of other clients */
     inbound_begin_answer(out);
+    w->growth.stops_answer = false;
     x->asked = asked;
     asked->link = &inbound->link->session;
     asked->node = inbound->node;

@@ -12,6 +12,7 @@
 #include "server/command/atomic/used_keys.h"
 #include "server/command/run.h"
 #include "server/command/users/permit.h"
+#include "server/net/flow/growth.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/handover/joint/joint.h"
 #include "server/nodes/remote/ask/hints.h"
@@ -351,6 +352,7 @@ static void perform(struct interpreter *i, const struct command *c, struct reque
     /* the reply becomes a Lua value, so the limit for the script's memory applies */
     i->reply.limit = i->limit;
     i->run.has_written |= (command_flags(c, rq) & CMD_WRITE) != 0;
+    x->worker->growth.script_has_written = i->run.has_written;
     x->out = &i->reply;
     keep_to_keys(x, c, rq);
     x->backing = NULL;
@@ -385,10 +387,16 @@ static int push_protected(lua_State *lua)
 /* Pushes the reply as a Lua value. Returns false if there is not enough memory. */
 static bool push_reply(lua_State *lua, struct interpreter *i)
 {
+    size_t copied =
+        i->reply.pins_len > 0 && out_pending(&i->reply) > OUT_METER_STEP ? out_pending(&i->reply) : 0;
     uint8_t *copy = NULL;
-    struct slice reply = out_whole(&i->reply, &copy);
-    bool ok = !i->reply.failed && reply.len > 0;
+    struct slice reply;
+    bool ok;
 
+    if (copied > 0 && !growth_take(i->worker, copied, true))
+        return false;
+    reply = out_whole(&i->reply, &copy);
+    ok = !i->reply.failed && reply.len > 0;
     if (ok && copy == NULL) {
         value_push(lua, &reply); /* if this raises an error, i->reply still owns the memory */
     } else if (ok) {
@@ -397,6 +405,8 @@ static bool push_reply(lua_State *lua, struct interpreter *i)
         ok = lua_pcall(lua, 1, 1, 0) == 0;
     }
     free(copy);
+    if (copied > 0)
+        growth_release(i->worker, copied);
     return ok;
 }
 

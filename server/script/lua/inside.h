@@ -42,7 +42,7 @@ struct run {
     const struct request *rq;      /* the request that has started it */
     uint32_t keys;                 /* how many keys it has declared */
     int args;                      /* number of arguments on the Lua stack at the start */
-    size_t told_growth;            /* of Lua's memory; see overload_grow() */
+    size_t growth_bytes;           /* of Lua's memory; see net/flow/growth.h */
     bool read_only, has_written;
     bool declares; /* it has flags, so it is refused at once if memory is full and they do not allow this */
     struct admission admission;

@@ -15,8 +15,8 @@
 #include "server/base/ticks.h"
 #include "server/core/state.h"
 #include "server/command/run.h"
+#include "server/net/flow/growth.h"
 #include "server/net/group_io.h"
-#include "server/net/overload.h"
 #include "server/nodes/handover/joint/joint.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/push/monitor.h"
@@ -47,6 +47,24 @@ struct interpreter *interpreter_of(lua_State *lua)
 
 /* ---- creating and freeing ---- */
 
+/* Returns false if Lua must not have so many bytes. It can handle this only while it has a limit. */
+static bool __attribute__((noinline)) may_grow_to(struct interpreter *i, size_t bytes)
+{
+    size_t more = bytes - i->told_bytes - i->run.growth_bytes;
+
+    if (!growth_take(i->worker, more, i->limit != 0))
+        return false;
+    i->run.growth_bytes += more;
+    return true;
+}
+
+static bool may_have(struct interpreter *i, size_t bytes)
+{
+    return (i->limit == 0 || bytes <= i->limit) &&
+           (bytes < i->told_bytes + i->run.growth_bytes + OUT_METER_STEP || i->run.x == NULL ||
+            may_grow_to(i, bytes));
+}
+
 static void *allocate(void *arg, void *block, size_t before, size_t after)
 {
     struct interpreter *i = arg;
@@ -57,15 +75,13 @@ static void *allocate(void *arg, void *block, size_t before, size_t after)
         i->bytes -= before;
         return NULL;
     }
-    if (i->limit != 0 && after > before && i->bytes + (after - before) > i->limit) {
+    if (after > before && !may_have(i, i->bytes + (after - before))) {
         i->refused = true;
         return NULL;
     }
     /* for a new block, realloc() is much slower than malloc() */
     if ((moved = block != NULL ? realloc(block, after) : malloc(after)) != NULL)
         i->bytes += after - before;
-    if (i->bytes > i->told_bytes && i->run.x != NULL)
-        overload_grow(i->worker->server, &i->run.told_growth, i->bytes - i->told_bytes);
     return moved;
 }
 
@@ -632,6 +648,8 @@ static void end_run(struct interpreter *i, struct exec *x)
         x->db = server_db(x->server, x->session->db);
     }
     read_ahead_end(&i->run.ahead);
+    if (i->run.growth_bytes > 0)
+        growth_release(x->worker, i->run.growth_bytes);
     i->run = (struct run){0};
     own_writes_end(x->local);
     out_clear(&i->reply, TOLD_BYTES);
@@ -691,6 +709,8 @@ static void run_on(struct interpreter *i, struct exec *x, const struct script_ca
     i->run.turn_ns = 0;
     i->run.started = ticks_now();
     i->limit = option_live(x->options, lua_memory_limit);
+    x->worker->growth.is_in_script = true;
+    x->worker->growth.script_has_written = i->run.has_written;
     status = lua_resume(i->thread, i->run.args);
     i->run.args = 0;
     i->limit = 0;
@@ -708,6 +728,7 @@ static void run_on(struct interpreter *i, struct exec *x, const struct script_ca
         reply_end(i, x, status);
         end_run(i, x);
     }
+    x->worker->growth.is_in_script = x->worker->growth.script_has_written = false;
     if (!was_alone)
         command_end_alone(x);
 }

@@ -286,6 +286,25 @@ void store_give_way(struct store *store, uint64_t bytes)
     }
 }
 
+void store_try_to_give_way(struct store *store, uint64_t other_bytes, uint64_t bytes)
+{
+    enum { FEW_TRIES = 4 }; /* the caller's own shard never becomes free */
+
+    store->lending.other_bytes = other_bytes;
+    if (!have_shares_moved(store) && store->lending.owing == 0)
+        return;
+    for (struct shard *s = store->shards; s < store->shards + store->shards_len; s++) {
+        unsigned tries = FEW_TRIES;
+
+        while (pthread_mutex_trylock(&s->lock) != 0 && --tries > 0)
+            sched_yield();
+        if (tries == 0)
+            continue;
+        (void)shard_give_way(s, bytes);
+        pthread_mutex_unlock(&s->lock);
+    }
+}
+
 /* ---- heavy values ---- */
 
 /* The caller holds the lock of `s`, so waiting for the lock of another shard could be a deadlock. */

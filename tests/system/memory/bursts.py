@@ -1,10 +1,14 @@
 #!/usr/bin/env python3
 """bursts.py CASE SANITIZED - many clients ask a node of 64 MB for long replies at the same moment."""
+import contextlib
 import os
 import random
 import selectors
 import socket
 import sys
+import tempfile
+import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 sys.path.insert(1, str(Path(__file__).resolve().parents[2]))
@@ -138,6 +142,116 @@ def writers_first():
             s.sendall(b"".join(encode(*read) + encode("EXISTS", VALUE[:4000]) for read in READS * 3) + encode("ECHO", "the end"))
             read_all([s], b"the end\r\n")
         check_peak(node)
+
+
+def writer_beside_stalled_client():
+    """The stalled client has more unread replies, so the writer must not wait for the largest client."""
+    with Corral(*OPTIONS, "--threads", 1, "--self-check", "no") as node, socket.socket() as s:
+        load(node)
+        stalled, = send_together(node, node.port, encode_all([("MULTI",), *READS * 3, ("EXEC",)]), 1)
+        until("its reply is there", lambda: number(node, "client_memory") > 2 * REPLY_BYTES)
+        s.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 16384)
+        s.settimeout(30)
+        s.connect(("127.0.0.1", node.port))
+        s.sendall(b"".join(encode(*read) + encode("EXISTS", VALUE[:16000]) for read in READS) + encode("ECHO", "the end"))
+        read_all([s], b"the end\r\n")
+        stalled.close()
+
+
+def slow_readers():
+    """A client that never reads does not cost those their connections that pause between their reads."""
+    def read_slowly(s):
+        got = 0
+        while got < REPLY_BYTES:
+            data = s.recv(REPLY_BYTES // 4, socket.MSG_WAITALL)
+            assert data, "the node has closed a client that reads"
+            got += len(data)
+            time.sleep(0.15)
+
+    with Corral(*OPTIONS, "--threads", 1, "--self-check", "no") as node:
+        load(node)
+        fill(node)
+        load(node)
+        stalled = send_together(node, node.port, encode_all(TRANSACTION), 2)
+        until("the second one waits", lambda: number(node, "client_held_back") > 0)
+        readers = send_together(node, node.port, encode_all(TRANSACTION), 4)
+        for s in readers:
+            s.settimeout(None)
+        with ThreadPoolExecutor(len(readers)) as pool:
+            list(pool.map(read_slowly, readers))
+        assert number(node, "evicted_clients") <= len(stalled)
+
+
+def scripts_in_full_node():
+    keys = KEYS + KEYS[:100]
+    with Corral(*OPTIONS, "--maxmemory-policy", "lru", "--self-check", "no") as node:
+        fill(node)
+        node.ask("RPUSH", "list", *[VALUE + b"%d" % n for n in range(len(keys))])
+        before = node.ask("DBSIZE")
+        burst(node, [("EVAL", "return redis.call('LRANGE', KEYS[1], 0, -1)", 1, "list")])
+        assert node.ask("DBSIZE") > before * 0.9 or IS_SANITIZED
+        check_peak(node)
+
+
+def huge_requests():
+    """If nothing can be evicted, requests that need too much fail, and shorter ones still work."""
+    script = "local t = {} for i = 1, ARGV[1] do t[i] = string.rep('x', 1e5) .. i end return #t"
+    with Corral(*OPTIONS, "--maxmemory-policy", "noeviction", "--maxmemory-clients", "1gb", "--self-check", "no") as node:
+        load(node)
+        fill(node)
+        with Client(node.port, raises=False) as client:
+            assert client("EVAL", script, 0, 50) == 50
+            assert "not enough memory" in str(client("EVAL", script, 0, 550)) or IS_SANITIZED
+            assert client.transaction(*READS * 4) == [VALUE] * len(KEYS) * 4
+        if not IS_SANITIZED:
+            s, = send_together(node, node.port, encode_all([("MULTI",), *READS * 15, ("EXEC",)]), 1)
+            while s.recv(1 << 18):
+                pass
+        check_peak(node)
+
+
+def huge_answers():
+    """Each part of the reply is allowed, but no node has room for all that the clients ask for at once."""
+    options = ("--maxmemory-policy", "noeviction", "--self-check", "no", "--cluster-lease-ms", 10000, "--near-copies", 0)
+    with Cluster(2, *OPTIONS, *options) as cluster:
+        node = cluster.nodes[0]
+        load(node)
+        fill(node)
+        for request in [("MGET", *KEYS * 15)], [("MULTI",), *READS * 15, ("EXEC",)]:
+            for s in send_together(node, node.port, encode_all(request), 4):
+                with s, contextlib.suppress(ConnectionResetError):
+                    while s.recv(1 << 18):
+                        pass
+        with Client(node.port) as client:
+            assert client("MGET", *KEYS) == [VALUE] * len(KEYS)
+        check_peak(*cluster.nodes)
+
+
+def huge_list():
+    """The store makes room for these replies, although the commands lock its only shard."""
+    options = ("--maxmemory", "192mb", "--threads", 1, "--maxmemory-policy", "lru", "--self-check", "no")
+    with Corral(*OPTIONS, *options) as node, Client(node.port) as client:
+        fill(node)
+        for _ in range(12):
+            count = client("RPUSH", "list", *[VALUE] * len(KEYS))
+        assert client.transaction(("LRANGE", "list", 0, -1), ("LLEN", "list")) == [[VALUE] * count, count]
+        assert client("DUMP", "list").count(VALUE) == count
+        check_peak(node, limit_mb=192 + CONSTANT_MB)
+
+
+def keep_with_journal():
+    """Only the journal may move items then. The transaction evicts before it gets a turn."""
+    with tempfile.TemporaryDirectory() as folder:
+        options = ("--maxmemory", "32mb", "--threads", 1, "--pack", "no", "--keep-memory", "90%", "--keep", "other:*",
+                   "--dir", folder, "--appendonly", "yes", "--self-check", "yes")
+        with Corral(*options) as node, Client(node.port) as client:
+            fill(node)
+            _, kept, *_ = client.transaction(("CONFIG", "SET", "keep", "0.0* 0.1* 0.2*"), ("KEYS", "0.[0-2]*"),
+                                             *[("SET", key, VALUE) for key in KEYS])
+            until("all these keys are kept", lambda: number(node, "kept_keys") == len(client("KEYS", "0.[0-2]*")))
+            assert number(node, "kept_keys") == len(kept)
+        with Corral(*options, "--keep", "0.0* 0.1* 0.2*") as node:
+            assert node.ask("EXISTS", *kept) == len(kept)
 
 
 def keep():

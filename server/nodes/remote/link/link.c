@@ -7,8 +7,10 @@
 
 #include "server/base/check.h"
 #include "server/base/log.h"
+#include "server/base/process/spent_pages.h"
 #include "server/core/state.h"
 #include "server/net/conn.h"
+#include "server/net/flow/growth.h"
 #include "server/net/memory.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/remote/ask/ask.h"
@@ -261,6 +263,27 @@ static bool take_frames(struct link *l, const uint8_t *data, size_t len)
     }
 }
 
+/* If there is no room for the reply to a client, it counts as too long, and its bytes are dropped as they
+ * arrive. The same happens to the bytes for a call that has been abandoned. */
+static void drop_if_too_long(struct link *l)
+{
+    enum { STATUS_AT = PEER_HEADER };
+    uint8_t *data = l->big->data;
+    const struct call *call;
+    struct session *client;
+    struct peer_header h;
+    struct slice body;
+
+    CHECK(peer_cut(data, l->big_len, &h, &body) == PEER_MORE);
+    if (h.kind != PEER_ANSWER || (call = calls_find(l, h.id)) == NULL)
+        return;
+    if ((data[STATUS_AT] == PEER_OK || data[STATUS_AT] == PEER_OK_READS) &&
+        (client = ask_client_of(call)) != NULL && !growth_admits_answer(conn_of(client), l->big_len))
+        data[STATUS_AT] = PEER_TOO_LONG;
+    if (data[STATUS_AT] == PEER_TOO_LONG || call->abandoned)
+        spent_pages_zero(data + STATUS_AT + 1, l->big_len - STATUS_AT - 1);
+}
+
 /* Handles the large frame if its last `bytes` have made it complete. Returns false if the link has ended. */
 static bool take_big(struct link *l, size_t bytes)
 {
@@ -273,8 +296,11 @@ static bool take_big(struct link *l, size_t bytes)
 
     if (is_much)
         memory_make_way(server, bytes);
-    if (l->big_len < blob->capacity)
+    if (l->big_len < blob->capacity) {
+        if (l->big_len > SPENT_BUFFER_MIN)
+            drop_if_too_long(l);
         return true;
+    }
     l->big = NULL;
     /* the header was checked when the frame began */
     CHECK(peer_cut(blob->data, l->big_len, &h, &body) == PEER_FRAME);
@@ -337,7 +363,9 @@ static bool may_receive_big(struct link *l)
     struct slice body;
     struct session *client;
 
-    if (l->big == NULL || l->is_admitted || l->ends || l->gone || !l->links->worker->backpressure.is_on)
+    if (l->big == NULL || l->is_admitted || l->ends || l->gone ||
+        (!l->links->worker->backpressure.is_on &&
+         l->big->capacity <= backpressure_budget(l->links->worker->server)))
         return true;
     CHECK(peer_cut(l->big->data, l->big_len, &h, &body) == PEER_MORE);
     client = h.kind == PEER_ANSWER ? ask_client_of(calls_find(l, h.id)) : NULL;
