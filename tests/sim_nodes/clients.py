@@ -2,6 +2,7 @@
 from bystanders import Bystanders
 from copies import Copies
 from counters import Counters
+from crowds import Crowds
 from deleters import Deleters
 from durables import Durables
 from errands import Errands
@@ -34,7 +35,7 @@ from writes import Writes
 WORKLOADS = {workload.NAME: workload for workload in (
     Values, Counters, Jobs, Tracking, Scans, Wholes, Fates, Resting, Herds, Watches, KeyScans, Rules, Errands,
     Groups, Giants, Quitters, News, Copies, Durables, Sessions, Locks, Protection, Bystanders, Writes, LastCopies, Sentinels,
-    Pushes, Impatient, Snapshots, Deleters, Pipelines)}
+    Pushes, Impatient, Snapshots, Deleters, Pipelines, Crowds)}
 # Only for the seeds about kept keys, or with an option or a step of their own
 SPECIAL = ["durables", "sessions", "locks", "protection", "bystanders", "writes", "last_copies", "sentinels",
-           "impatient", "snapshots", "deleters", "pipelines"]
+           "impatient", "snapshots", "deleters", "pipelines", "crowds"]

@@ -5,11 +5,12 @@ threshold of the server. The clients stay within all limits, so the judges allow
 import random
 
 SHARE = 0.5      # of the seeds
+CROWDS = 0.3     # the share of those with free memory in which a crowd of clients meets back pressure
 LONG_KEYS = 0.1  # the share of a client's keys that get one of KEY_LENGTHS
 
 # The lowest value of each option, and the clients that need more
 OPTIONS = {
-    "client-output-buffer-limit": ("64kb", ["values", "wholes", "sessions", "writes", "errands", "last_copies"]),
+    "client-output-buffer-limit": ("64kb", ["values", "wholes", "sessions", "writes", "errands", "last_copies", "crowds"]),
     "client-output-buffer-limit-pubsub": ("64kb", ["news", "errands"]),
     "client-query-buffer-limit": ("1mb", []),
     "client-multi-bytes-limit": ("64kb", ["values", "wholes", "sessions"]),
@@ -28,7 +29,11 @@ OVERHEAD_MAX = 64  # most thresholds also count a header or the key
 
 def switch_on(plan):
     """This choice has its own random numbers, so it changes nothing else in the plan."""
-    plan.tight_limits = random.Random("limits: %d" % plan.seed).random() < SHARE
+    rng = random.Random("limits: %d" % plan.seed)
+    plan.tight_limits = rng.random() < SHARE
+    if plan.tight_limits and rng.random() < CROWDS and not plan.is_full:
+        plan.clients.append("crowds")
+        plan.options["maxmemory-clients"] = "4mb"
     if plan.tight_limits:
         plan.options.update({name: lowest for name, (lowest, needy) in OPTIONS.items() if not set(needy) & set(plan.clients)})
 
