@@ -55,7 +55,7 @@ static void tell(struct cluster *c, const struct address *to, bool asks)
     struct voter_message m = {.type = VOTER_HERE,
                               .rank = merge_rank(c),
                               .list = c->leases->list,
-                              .seeds = c->leases->first_list,
+                              .seeds = history_own_seeds(c),
                               .history = c->leases->memory.history,
                               .record = c->leases->record};
 

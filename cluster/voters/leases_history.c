@@ -12,6 +12,8 @@
 
 #include "cluster/voters/leases_inside.h"
 
+enum { MERGE_LEASES = 10 };
+
 uint64_t history_next(const struct cluster *c, const struct voters_record *first)
 {
     uint64_t own = c->leases->memory.history;
@@ -79,9 +81,17 @@ static void agree(struct cluster *c, const struct voter_message *m)
 
 /* ---- rules 2 and 3 ---- */
 
+/* For a while after this node has joined a cluster with other seeds, it names none. Otherwise, the nodes that
+ * have not followed yet would take it for a second cluster with their seeds. */
+uint64_t history_own_seeds(const struct cluster *c)
+{
+    return cluster_now(c) < c->leases->merges_until_us ? 0 : c->leases->first_list;
+}
+
 bool history_shares_seeds(const struct cluster *c, const struct voter_message *m)
 {
-    return m->seeds == c->leases->first_list || histories_share_seeds(c->leases->memory.history, m->history);
+    return (m->seeds != 0 && m->seeds == history_own_seeds(c)) ||
+           histories_share_seeds(c->leases->memory.history, m->history);
 }
 
 /* A node that was started alone serves before it has a history. */
@@ -159,14 +169,18 @@ static uint64_t history_after(const struct cluster *c, const struct voter_messag
     return history_later(c->leases->memory.history, history_or_unnamed(m->history));
 }
 
-static enum voters_cause cause_of(const struct cluster *c, const struct voter_message *m)
+static void follow(struct cluster *c, const struct voter_message *m)
 {
-    const struct leases *l = c->leases;
+    struct leases *l = c->leases;
+    enum voters_cause cause = VOTERS_FOLLOW;
 
-    if (history_time(l->memory.history) > 0 && history_time(m->history) > 0 && !history_shares_seeds(c, m))
-        return VOTERS_OF_OTHER_HISTORY;
-    return m->record.number == l->record.number || (l->awaits_record && l->had_items) ? VOTERS_ARE_FOREIGN
-                                                                                      : VOTERS_FOLLOW;
+    if (history_time(l->memory.history) > 0 && history_time(m->history) > 0 && !history_shares_seeds(c, m)) {
+        cause = VOTERS_OF_OTHER_HISTORY;
+        l->merges_until_us = cluster_now(c) + MERGE_LEASES * c->options.lease_us;
+    } else if (m->record.number == l->record.number || (l->awaits_record && l->had_items)) {
+        cause = VOTERS_ARE_FOREIGN;
+    }
+    leases_adopt(c, &m->record, history_after(c, m), cause);
 }
 
 void history_hear(struct cluster *c, const struct voter_message *m)
@@ -179,6 +193,6 @@ void history_hear(struct cluster *c, const struct voter_message *m)
     } else if (has_other_history(c, m) && !names_own_quorum(c, &m->record)) {
         meet_other_history(c, m);
     } else {
-        leases_adopt(c, &m->record, history_after(c, m), cause_of(c, m));
+        follow(c, m);
     }
 }

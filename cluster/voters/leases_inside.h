@@ -80,8 +80,9 @@ struct leases {
     uint64_t voted_record; /* the number of that record */
     struct vote_sync sync;
     struct recalled_place recalled;
-    bool is_admitted;       /* it may vote under record 0; see leases_bootstrap.c */
-    int64_t seeds_asked_us; /* while it is not */
+    bool is_admitted;        /* it may vote under record 0; see leases_bootstrap.c */
+    int64_t seeds_asked_us;  /* while it is not */
+    int64_t merges_until_us; /* see history_own_seeds() */
     /* See leases_merge.c. */
     bool is_attached;
     bool has_peers, had_items; /* whether other nodes live, and whether this one had items when they came */
@@ -230,6 +231,7 @@ void history_let_all_vote(struct cluster *);
 bool history_lets_vote_by_id(const struct cluster *);
 /* Returns true if the sender of this advert has another history, and will have to give up its record. */
 bool history_is_overruled(const struct cluster *, const struct voter_message *);
+uint64_t history_own_seeds(const struct cluster *);
 bool history_shares_seeds(const struct cluster *, const struct voter_message *);
 void history_hear(struct cluster *, const struct voter_message *advert);
 

@@ -6,7 +6,7 @@
  * (1) An unattached node exchanges no table of holders that it could have made alone. Nodes of another
  * history ignore its record.
  * (2) If it meets a node of another cluster, the lower rank *gives way*, and for equal ranks the higher id.
- * That node drops its table, items, record and history, and joins like a new one.
+ * The node that gives way drops its table, items, record and history, and joins like a new one.
  * (3) Clusters with the same seeds may have had the same clients. Between them, a node gives way only if it
  * has no items and the earlier history. leases_history.c decides all other cases. */
 #include "cluster/voters/leases_inside.h"
@@ -94,13 +94,15 @@ static enum verdict compare_ranks(const struct cluster *c, const struct node_id 
     return (own != theirs ? own < theirs : node_id_compare(&c->self, other) > 0) ? GIVES_WAY : UNDECIDED;
 }
 
-/* Version 0.4.0 does not say whether a node is new. So only its table shows that it has a cluster. */
-static enum verdict judge_old_version(const struct cluster *c, const struct node_id *other)
+/* Version 0.4.0 does not say whether a node is new. So only its record or its table shows that it has a
+ * cluster. */
+static enum verdict judge_old_version(const struct cluster *c, const struct node_id *other,
+                                      const struct voter_message *m)
 {
     struct vitals vitals;
 
-    if (c->leases->had_items)
-        return STAYS;
+    if (m->record.number > 0)
+        return GIVES_WAY;
     if (membership_find(c->members, other, &vitals) == NULL || vitals.epoch == 0)
         return UNDECIDED;
     return vitals.table != 0 ? GIVES_WAY : STAYS;
@@ -117,7 +119,7 @@ static enum verdict judge(const struct cluster *c, const struct node_id *other, 
         return adverts_are_complete(c) ? STAYS : UNDECIDED;
     if (l->record.number == 0) {
         if (m->history == HISTORY_UNTOLD)
-            return judge_old_version(c, other);
+            return judge_old_version(c, other, m);
         return history_shares_seeds(c, m) ? STAYS : compare_ranks(c, other, m->rank);
     }
     if (history_time(m->history) == 0 || histories_are_equal(own, m->history) ||
