@@ -6,9 +6,9 @@
  *     maxmemory, and the store makes room for the others, one megabyte at a time.
  * (2) If the process would exceed the constant of docs/MEMORY.md nevertheless, the request gets no more
  *     memory. Its client is closed, or its script fails. Its first megabytes are always granted.
- * (3) The same happens if the replies of several workers exceed maxmemory-clients together. One of the
- * clients would be closed anyway, so nothing is evicted for it. (4) Nothing is stopped with maxmemory-clients
- * 0, or for a client that is never closed for its memory. */
+ * (3) The same happens if the replies of several workers exceed maxmemory-clients together. One of
+ *     the clients would be closed anyway, so nothing is evicted for it.
+ * (4) Nothing is stopped with maxmemory-clients 0, or for a client that is never closed for its memory. */
 #ifndef CORRAL_GROWTH_H
 #define CORRAL_GROWTH_H
 
