@@ -13,6 +13,7 @@ enum {
 struct guess {
     size_t bytes;
     unsigned absent; /* keys of multi-gets and transactions that another node may have */
+    unsigned found;  /* keys that are here */
     bool is_vague;   /* the reply may be much longer than the values of the keys suggest */
 };
 
@@ -52,7 +53,10 @@ static void add_request(struct guess *g, struct exec *x, int db, const struct co
         struct key key = store_key_in(x->store, server_db(x->server, db), name);
         if (store_look(x->store, x->local, &key, x->now, false, &found) == PEEK_MISS) {
             g->absent += queues || keys_count(keys) > 1;
-        } else if (state_is_typed(found.state) && (c->flags & CMD_FAST) && found.len > MEMBER_BYTES) {
+            continue;
+        }
+        g->found++;
+        if (state_is_typed(found.state) && (c->flags & CMD_FAST) && found.len > MEMBER_BYTES) {
             g->bytes += MEMBER_BYTES;
             g->is_vague = true;
         } else if (state_is_typed(found.state) || !only_describes(c)) {
@@ -101,6 +105,9 @@ struct reply_guess reply_guess(struct worker *w, const struct session *s)
         (s->holding & HOLDS_OF_REQUEST))
         return (struct reply_guess){0};
     g = guess_batch(w, s);
+    /* The values of other nodes are probably like those here. Their answers would tell, but may come late. */
+    if (w->links != NULL && g.found > BACKPRESSURE_FEW_KEYS)
+        g.bytes += g.bytes / g.found * g.absent;
     return (struct reply_guess){
         .bytes =
             g.is_vague && b->has_misjudged ? MAX(g.bytes, MAX(b->recent_bytes, b->grown_bytes)) : g.bytes,

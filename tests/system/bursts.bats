@@ -19,6 +19,11 @@ play()
 }
 
 # bats test_tags=extended
+@test "and if these nodes answer late" {
+    play late_answers
+}
+
+# bats test_tags=extended
 @test "a node does not write all of a reply that is too long for another node" {
     play endless_reply
 }

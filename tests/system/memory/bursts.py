@@ -101,6 +101,21 @@ def other_nodes():
         check_peak(*cluster.nodes)
 
 
+def late_answers():
+    """The whole crowd arrives before the first answer shows how long the other nodes' values are."""
+    with Cluster(3, *OPTIONS, "--cluster-lease-ms", 10000, "--cluster-hold-ms", 2000) as cluster:
+        node, *others = cluster.nodes
+        load(node)
+        for other in others:
+            other.freeze()
+        crowd = send_together(node, node.port, encode_all([("MGET", *KEYS), ("ECHO", "the end")]))
+        time.sleep(0.3)  # the fault: so long do the others stall
+        for other in others:
+            other.resume()
+        read_all(crowd, b"the end\r\n")
+        check_peak(*cluster.nodes)
+
+
 def endless_reply():
     """The node with the key must not write all of a reply that it then discards."""
     with Cluster(2, *OPTIONS, "--cluster-lease-ms", 10000, "--near-copies", 0) as cluster:
