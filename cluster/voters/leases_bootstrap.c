@@ -222,6 +222,14 @@ bool cluster_misses_seeds(const struct cluster *c)
     return true;
 }
 
+/* The first seeds may have begun a second cluster. It must end before the two exchange their tables. */
+void bootstrap_on_join(struct cluster *c, const struct record *r)
+{
+    if (leases_are_used(c) && c->leases->record.number > 0 && leases_is_voter(c) &&
+        seeds_include(c, &r->address) && !seeds_include(c, &membership_own_record(c->members)->address))
+        adverts_ask_unheard(c, cluster_now(c));
+}
+
 /* If all first seeds return without their files, the voters must find them before their silence ends. */
 void bootstrap_decide(struct cluster *c)
 {

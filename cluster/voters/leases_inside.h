@@ -219,6 +219,7 @@ void bootstrap_on_question(struct cluster *);
 void bootstrap_on_indirect_seed(struct cluster *);
 /* Called once a second, and when a node joins. */
 void bootstrap_decide(struct cluster *);
+void bootstrap_on_join(struct cluster *, const struct record *);
 enum cluster_start bootstrap_state(const struct cluster *);
 void bootstrap_check(const struct cluster *);
 

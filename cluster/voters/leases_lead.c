@@ -91,6 +91,8 @@ void leases_on_member(struct cluster *c, enum member_event event, const struct r
     struct voters_record present;
 
     merge_on_member(c);
+    if (event == MEMBER_JOINED)
+        bootstrap_on_join(c, r);
     if (event == MEMBER_JOINED && !c->leases->record.number && membership_live(c->members) <= VOTERS_MAX)
         c->leases->leading.look_us = cluster_now(c); /* or a partition could begin a second cluster */
     if (event != MEMBER_REMOVED)
