@@ -116,9 +116,12 @@ def majority_loses_files(w, voters):
 @voter_step
 def seeds_restart_without_files(w, voters):
     """Most seeds stop as planned, and return without their files while they reach no other node. Only all of them together
-    may begin a second cluster, and then any key may be lost."""
+    may begin a second cluster, and then any key may be lost. Clients that write to both clusters see two histories until
+    these meet. So all seeds are wiped only if there are no such clients."""
     most = min(len(w.nodes.seeds), len(w.nodes.places) - 1)
     wiped = w.random.sample(w.nodes.seeds, w.random.randint(len(w.nodes.seeds) // 2 + 1, most))
+    if len(wiped) == len(w.nodes.seeds) and set(w.plan.clients) - {"bystanders", "sentinels"}:
+        wiped.pop()
     may_begin = len(wiped) == len(w.nodes.seeds)
     for k in w.nodes.running() if may_begin else wiped:
         announce(w, k, "may lose its keys")
