@@ -108,15 +108,12 @@ enum peer_knows {
     PEER_KNOWS_COUNTS = 1 << 14,
     /* it obeys PEER_GUARDED, and a MOVE brings the ages of locks */
     PEER_KNOWS_GUARDS = 1 << 15,
-    /* as a home and as a standby, it knows hosts for scripts (handover/joint/hosting.h) */
-    PEER_KNOWS_SCRIPT_HOSTS = 1 << 16,
-    /* it keeps an answer with unevictable items as long as the recipient lives (handover/move.h) */
-    PEER_KNOWS_LASTING_MOVES = 1 << 17 /* the next feature takes the next bit */
+    PEER_KNOWS_LASTING_MOVES = 1 << 16 /* it is newer than 0.4.0. The next release takes the next bit */
 };
 /* The features of this version. */
 enum {
     PEER_FEATURES = PEER_KNOWS_BASICS | PEER_KNOWS_LOADS | PEER_KNOWS_GUARDS | PEER_KNOWS_ROUNDS |
-                    PEER_KNOWS_SCRIPT_HOSTS | PEER_KNOWS_LASTING_MOVES
+                    PEER_KNOWS_LASTING_MOVES
 #define MESSAGE(name, kind, needs, ...) | (needs)
 #include "protocol/messages.def"
 };

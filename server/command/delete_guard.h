@@ -1,6 +1,6 @@
 /* delete_guard.h - keeps a delete that was delayed by a fault from removing what is newer than the delete.
  *
- * Such a delete is a hint (remote/ask/hints.h), or its client still waits (remote/ask/late_delete.h). */
+ * Such a delete is a hint (remote/hints/hints.h), or its client still waits (remote/ask/late_delete.h). */
 #ifndef CORRAL_DELETE_GUARD_H
 #define CORRAL_DELETE_GUARD_H
 

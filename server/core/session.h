@@ -236,7 +236,7 @@ struct session {
     uint64_t counts_version;  /* its next replies wait until this is confirmed (peer_counts.h); or 0 */
     uint64_t sizes_version;   /* the same for its waiting INFO */
     uint64_t journal_awaited; /* the group for whose sync WAITAOF waits */
-    /* Its writes at other nodes since its last WAIT; remote/ask/protection_news.h */
+    /* Its writes at other nodes since its last WAIT; remote/news/protection_news.h */
     struct unconfirmed_writes {
         uint64_t nodes;       /* a bit for each of these nodes; several nodes may share one */
         instant since;        /* when the first of these writes was sent */

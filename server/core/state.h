@@ -223,7 +223,7 @@ struct server {
     struct protection_news *protection_news; /* for WAIT */
     _Atomic int64_t standby_looked_ms;       /* when SERVER_STANDBY was last updated, on the steady clock */
     struct sentinel *sentinel;               /* NULL without sentinel-port */
-    _Atomic uint64_t event_news; /* the version that the other nodes have; remote/ask/event_news.c */
+    _Atomic uint64_t event_news; /* the version that the other nodes have; remote/news/event_news.c */
     struct tracking *tracking;
     struct monitors *monitors;
     struct server_pause pause;
@@ -290,7 +290,7 @@ struct server {
     struct libraries *libraries; /* libraries.h */
     struct prefixes prefixes;    /* statistics for each prefix of keys: memcached's "stats detail" */
     struct control *control;     /* control/control.h; NULL: this node is not in a cluster */
-    _Atomic uint32_t hints;      /* number of failed deletes that will be repeated; remote/ask/hints.h */
+    _Atomic uint32_t hints;      /* number of failed deletes that will be repeated; remote/hints/hints.h */
     _Atomic uint32_t links;      /* number of connections from other nodes to cluster-link-port */
     _Atomic int64_t stall_from_ms, stall_until_ms; /* on the steady clock; see outage_note_stall() */
     _Atomic int64_t found_mute_ms; /* when a worker last found that a node has fallen mute; link_path.h */

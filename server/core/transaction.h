@@ -18,7 +18,7 @@ struct queued {
     struct request request;
     struct key first_key; /* like that of struct exec, so that it is hashed only once; data NULL: unknown */
     struct blob *backing; /* the blob that contains the bytes of the request, or NULL */
-    /* The script whose text the request contains, or NULL; remote/ask/script_text.h */
+    /* The script whose text the request contains, or NULL; remote/news/script_text.h */
     struct script *script;
     int db; /* the session's database at this request, after the SELECTs before it */
     bool is_select;

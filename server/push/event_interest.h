@@ -6,7 +6,7 @@
  * for the whole cluster.
  *
  * Nodes send this again when something has changed, when another node joins, and from time to time.
- * remote/ask/event_news.h sends the messages:
+ * remote/news/event_news.h sends the messages:
  *
  *   EVENTS   1 'w'   8 version of the wishes   8 version of the option, or 0   4 its value
  *            the wishes as an array in RESP: names of channels with "c" in front, and patterns with "p"

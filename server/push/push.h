@@ -12,7 +12,7 @@
 #include "server/core/state.h"
 #include "server/push/pubsub.h"
 
-/* What tracking keeps about the current request of a session in a cluster; see remote/ask/tracked.h. */
+/* What tracking keeps about the current request of a session in a cluster; see remote/copies/tracked.h. */
 struct tracked_request {
     bool reads;           /* it reads keys that must be tracked */
     bool has_script;      /* some of them are read by a script */

@@ -317,7 +317,7 @@ struct out *tracking_script_reads(struct push *push)
 }
 
 /* Remembers that a script has read a key. Most scripts use one key again and again. Only for a cluster,
- * because remote/ask/tracked.c needs the list and clears it. */
+ * because remote/copies/tracked.c needs the list and clears it. */
 static void add_script_read(struct push *push, struct slice name)
 {
     struct tracked_request *r = &push->tracking.request;

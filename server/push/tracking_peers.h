@@ -3,7 +3,7 @@
  * If another node sends a request with PEER_TRACKS, it becomes one of the clients that track the keys
  * (tracking.h). It is represented by the link from which the request came. A node can also register prefixes,
  * for its clients in BCAST mode. It gets the invalidations over the same link. So they arrive after the
- * replies that were sent before them. The node then tells its own clients: remote/ask/tracked.h.
+ * replies that were sent before them. The node then tells its own clients: remote/copies/tracked.h.
  *
  *   INVALID   1 what: enum invalid_what   8 the client that changed the keys, as its own node
  *             numbers it, or 0

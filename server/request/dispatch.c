@@ -33,7 +33,7 @@
 #include "server/push/park.h"
 #include "server/push/push.h"
 #include "server/nodes/remote/ask/forward.h"
-#include "server/nodes/remote/ask/lend.h"
+#include "server/nodes/remote/copies/lend.h"
 #include "server/nodes/remote/ask/queue.h"
 #include "server/request/batch_run.h"
 #include "server/request/long_reads.h"

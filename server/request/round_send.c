@@ -4,7 +4,7 @@
 #include "server/base/check.h"
 #include "server/command/memcache/memcache.h"
 #include "server/nodes/remote/ask/outage.h"
-#include "server/nodes/remote/ask/protection_news.h"
+#include "server/nodes/remote/news/protection_news.h"
 #include "server/nodes/remote/link/detour.h"
 #include "server/nodes/remote/link/link.h"
 

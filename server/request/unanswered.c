@@ -2,7 +2,7 @@
 
 #include "server/command/handlers.h"
 #include "server/command/users/permit.h"
-#include "server/nodes/remote/ask/hints.h"
+#include "server/nodes/remote/hints/hints.h"
 #include "server/nodes/remote/ask/queue.h"
 #include "server/nodes/remote/gather/gather.h"
 #include "server/request/memcached.h"

@@ -2,7 +2,7 @@
  *
  * These are the options keep, herd-protect, max-age and standby. The node that has a key applies its own
  * rules, so a node that lacks one evicts sessions or serves old values. Each node therefore tells the others
- * its values, where they come from, and when they were set. remote/ask/rule_news.h sends these messages.
+ * its values, where they come from, and when they were set. remote/news/rule_news.h sends these messages.
  *
  * Rules:
  * 1. CONFIG SET at `port` changes keep and herd-protect for all nodes. The value replaces all earlier ones,

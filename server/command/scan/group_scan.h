@@ -1,4 +1,4 @@
-/* group_scan.h - lists this node's keys with some prefixes or tags, for remote/ask/group_hints.h.
+/* group_scan.h - lists this node's keys with some prefixes or tags, for remote/hints/group_hints.h.
  *
  * Another node asks for each page with INVALIDATEGROUP SCAN PREFIX|TAG cursor name... The page is a sequence
  * of RESP replies: for each match, the index of the name and the key; then -1, the next cursor, the node's

@@ -120,7 +120,7 @@ void drain_begin(struct control *c)
     cluster_drain(c->cluster);
 }
 
-/* This node may never run again, so it repeats its failed deletes first (remote/ask/hints.h). But the
+/* This node may never run again, so it repeats its failed deletes first (remote/hints/hints.h). But the
  * last seconds of the drain are for the keys at the joint node, which would be lost. */
 static bool can_deliver_hints(struct control *c)
 {

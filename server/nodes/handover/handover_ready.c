@@ -9,7 +9,7 @@
 #include "server/nodes/handover/handover.h"
 #include "server/nodes/handover/move.h"
 #include "server/nodes/remote/ask/forward.h"
-#include "server/nodes/remote/ask/hints.h"
+#include "server/nodes/remote/hints/hints.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/wait_left.h"
 #include "server/nodes/remote/gather/gather.h"

@@ -8,7 +8,7 @@
 #include "server/base/gate.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/handover/handover_take.h"
-#include "server/nodes/remote/ask/rule_news.h"
+#include "server/nodes/remote/news/rule_news.h"
 #include "server/store/eviction/moved.h"
 
 enum {

@@ -3,7 +3,7 @@
  * Each node replicates its counts to all others, so PUBLISH can add them up without waiting for a reply. It
  * sends each peer a *stream* of records: first one for each of its counts, and then one for each change. If
  * the peer has lost its place, or is far behind, a new stream replaces the old one. This module has no
- * network: remote/ask/count_news.h carries its messages.
+ * network: remote/news/count_news.h carries its messages.
  *
  *   message   8 boots of the sender   8 number of the stream   8 offset in it   1 wants the sizes   records
  *   record    1 enum count_kind   4 count   4 length   name

@@ -6,7 +6,7 @@
 #include "server/nodes/remote/ask/forward.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/late_delete.h"
-#include "server/nodes/remote/ask/protection_news.h"
+#include "server/nodes/remote/news/protection_news.h"
 #include "server/nodes/remote/ask/wait_left.h"
 #include "server/nodes/remote/gather/everywhere.h"
 #include "server/nodes/remote/gather/everywhere_now.h"

@@ -7,7 +7,7 @@
 #include "server/core/state.h"
 #include "server/core/transaction.h"
 #include "server/nodes/control/control.h"
-#include "server/nodes/remote/ask/hints.h"
+#include "server/nodes/remote/hints/hints.h"
 #include "server/nodes/remote/ask/key_places.h"
 
 bool redirect_tells(instant *told, instant created, instant changed, instant steady)

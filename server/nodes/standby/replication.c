@@ -8,7 +8,7 @@
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/handover/retention.h"
-#include "server/nodes/remote/ask/rule_news.h"
+#include "server/nodes/remote/news/rule_news.h"
 #include "server/nodes/standby/standby_inside.h"
 #include "server/nodes/standby/transitions.h"
 

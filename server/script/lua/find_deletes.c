@@ -1,4 +1,4 @@
-/* find_deletes.c - finds the keys that a script deletes unconditionally, for remote/ask/hints.h.
+/* find_deletes.c - finds the keys that a script deletes unconditionally, for remote/hints/hints.h.
  *
  * The script runs in a Lua state of its own, which has no access to the store. It stops at its first command
  * other than DEL or UNLINK, because all that follows may depend on the reply. A delete has a reply, too. So

@@ -89,7 +89,7 @@ static bool takes_notes(const struct server *server)
 /* Any node may be the home, its standby or that of this node. */
 static bool all_know_script_hosts(struct worker *w)
 {
-    return joint_all_know(w, PEER_KNOWS_SCRIPT_HOSTS);
+    return joint_all_know(w, PEER_KNOWS_LASTING_MOVES);
 }
 
 /* Prefers a granule that is not going to move. Returns 0 if this node serves none. */

@@ -23,7 +23,7 @@
 #include "server/nodes/remote/snapshot/snapshot.h"
 #include "server/nodes/handover/joint/hosting.h"
 #include "server/core/hooks.h"
-#include "server/nodes/remote/ask/hints.h"
+#include "server/nodes/remote/hints/hints.h"
 
 enum { HOST_STAYS_LEASES = 3 };
 

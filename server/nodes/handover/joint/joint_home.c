@@ -13,7 +13,7 @@
 #include "server/nodes/handover/joint/joint_inside.h"
 #include "server/nodes/locations/joint_keys.h"
 #include "server/nodes/remote/ask/forward.h"
-#include "server/nodes/remote/ask/lend.h"
+#include "server/nodes/remote/copies/lend.h"
 #include "server/base/lock.h"
 #include "server/core/hooks.h"
 #include "server/journal/core/standby_records.h"
@@ -242,7 +242,7 @@ static bool has_lost_script_host(const struct question *q)
 {
     const struct link *l = links_find(q->worker->links, q->member);
 
-    return link_is_up(l) && !link_knows(l, PEER_KNOWS_SCRIPT_HOSTS);
+    return link_is_up(l) && !link_knows(l, PEER_KNOWS_LASTING_MOVES);
 }
 
 static void call_back(struct worker *w, enum stay_kind kind)

@@ -14,12 +14,13 @@
 #include "server/nodes/locations/tag_returns.h"
 #include "server/push/park.h"
 #include "server/nodes/remote/ask/key_places.h"
-#include "server/nodes/remote/ask/lend.h"
+#include "server/nodes/remote/copies/lend.h"
 #include "server/nodes/remote/ask/outage.h"
 #include "server/nodes/remote/link/link_now.h"
 
 /* How long a script waits for a key that it has not declared. If this node has a copy of the key
- * (remote/ask/near.h), it cannot return the copy meanwhile, so the other node waits until the loan is over.
+ * (remote/copies/near.h), it cannot return the copy meanwhile, so the other node waits until the loan is
+ * over.
  */
 enum { BRING_MS = 300 };
 enum { PRIORITY_MS = 10 /* after this time, no more guests leave until the waiting script has run */ };

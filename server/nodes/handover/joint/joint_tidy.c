@@ -16,7 +16,7 @@
 #include "server/nodes/handover/joint/joint_inside.h"
 #include "server/nodes/locations/joint_keys.h"
 #include "server/nodes/locations/tag_returns.h"
-#include "server/nodes/remote/ask/tracked.h"
+#include "server/nodes/remote/copies/tracked.h"
 #include "server/nodes/handover/joint/hosting.h"
 #include "server/nodes/locations/move_notes.h"
 #include "server/store/eviction/moved.h"

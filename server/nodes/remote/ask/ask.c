@@ -9,7 +9,7 @@
 #include "server/herd/places.h"
 #include "server/net/conn.h"
 #include "server/nodes/control/control.h"
-#include "server/nodes/remote/ask/tracked.h"
+#include "server/nodes/remote/copies/tracked.h"
 #include "server/nodes/remote/link/link.h"
 
 /* The pause before a question is sent again doubles with each attempt. New routes end it. */

@@ -1,6 +1,6 @@
 #include "server/nodes/remote/ask/late_delete.h"
 
-#include "server/nodes/remote/ask/hints.h"
+#include "server/nodes/remote/hints/hints.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/queue.h"
 #include "server/nodes/remote/gather/gather.h"

@@ -8,7 +8,7 @@
 #include "server/core/hooks.h"
 #include "server/herd/protect.h"
 #include "server/nodes/control/control.h"
-#include "server/nodes/remote/ask/hints.h"
+#include "server/nodes/remote/hints/hints.h"
 #include "server/nodes/remote/ask/late_delete.h"
 #include "server/nodes/remote/link/detour.h"
 #include "server/nodes/remote/link/link.h"

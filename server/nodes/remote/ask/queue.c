@@ -6,7 +6,7 @@
 #include "server/core/stats/command_stats.h"
 #include "server/core/hooks.h"
 #include "server/net/conn.h"
-#include "server/nodes/remote/ask/script_text.h"
+#include "server/nodes/remote/news/script_text.h"
 #include "server/nodes/remote/link/link.h"
 #include "server/push/push.h"
 

@@ -10,7 +10,7 @@
 #include "server/core/batch.h"
 #include "server/core/state.h"
 #include "server/nodes/remote/ask/ask.h"
-#include "server/nodes/remote/ask/near.h"
+#include "server/nodes/remote/copies/near.h"
 #include "server/nodes/remote/ask/put_back.h"
 #include "server/nodes/remote/ask/remote_misses.h"
 

@@ -21,7 +21,7 @@
 #include "server/core/state.h"
 #include "server/command/tags.h"
 #include "server/nodes/control/known_members.h"
-#include "server/nodes/remote/ask/hints.h"
+#include "server/nodes/remote/hints/hints.h"
 #include "server/nodes/remote/gather/everywhere.h"
 #include "server/nodes/remote/gather/gather.h"
 

@@ -11,7 +11,7 @@
 #include "server/core/state.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
-#include "server/nodes/remote/ask/tracked.h"
+#include "server/nodes/remote/copies/tracked.h"
 #include "server/nodes/remote/link/guard_wire.h"
 #include "server/nodes/remote/link/link_inside.h"
 

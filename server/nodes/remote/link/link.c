@@ -14,7 +14,7 @@
 #include "server/net/memory.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/remote/ask/ask.h"
-#include "server/nodes/remote/ask/tracked.h"
+#include "server/nodes/remote/copies/tracked.h"
 #include "server/nodes/remote/link/link_inside.h"
 #include "server/nodes/remote/link/link_now.h"
 #include "server/nodes/remote/link/link_wire.h"

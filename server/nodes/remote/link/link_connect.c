@@ -5,7 +5,7 @@
 
 #include "server/base/log.h"
 #include "server/nodes/control/control.h"
-#include "server/nodes/remote/ask/script_text.h"
+#include "server/nodes/remote/news/script_text.h"
 #include "server/nodes/remote/link/link_inside.h"
 #include "server/nodes/remote/link/link_wire.h"
 #include "server/tls/seal.h"

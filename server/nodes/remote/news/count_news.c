@@ -1,4 +1,4 @@
-#include "server/nodes/remote/ask/count_news.h"
+#include "server/nodes/remote/news/count_news.h"
 
 #include <stdlib.h>
 

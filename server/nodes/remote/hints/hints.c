@@ -1,4 +1,4 @@
-#include "server/nodes/remote/ask/hints.h"
+#include "server/nodes/remote/hints/hints.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -14,7 +14,7 @@
 #include "server/command/words.h"
 #include "server/journal/core/journal.h"
 #include "server/nodes/remote/hints/failed_writes.h"
-#include "server/nodes/remote/ask/group_hints.h"
+#include "server/nodes/remote/hints/group_hints.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/late_delete.h"
 #include "server/nodes/remote/ask/queue.h"

@@ -1,4 +1,4 @@
-#include "server/nodes/remote/ask/event_news.h"
+#include "server/nodes/remote/news/event_news.h"
 
 #include <string.h>
 

@@ -1,4 +1,4 @@
-#include "server/nodes/remote/ask/group_hints.h"
+#include "server/nodes/remote/hints/group_hints.h"
 
 #include <stdlib.h>
 
@@ -10,7 +10,7 @@
 #include "server/command/scan/group_scan.h"
 #include "server/command/tags.h"
 #include "server/nodes/remote/hints/hint_filter.h"
-#include "server/nodes/remote/ask/hints.h"
+#include "server/nodes/remote/hints/hints.h"
 #include "server/nodes/remote/gather/everywhere.h"
 #include "server/nodes/remote/link/link.h"
 

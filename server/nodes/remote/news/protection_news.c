@@ -1,4 +1,4 @@
-#include "server/nodes/remote/ask/protection_news.h"
+#include "server/nodes/remote/news/protection_news.h"
 
 #include <stdlib.h>
 

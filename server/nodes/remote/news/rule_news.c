@@ -1,4 +1,4 @@
-#include "server/nodes/remote/ask/rule_news.h"
+#include "server/nodes/remote/news/rule_news.h"
 
 #include <stdlib.h>
 

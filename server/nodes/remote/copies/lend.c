@@ -1,4 +1,4 @@
-#include "server/nodes/remote/ask/lend.h"
+#include "server/nodes/remote/copies/lend.h"
 
 #include <stdlib.h>
 #include <time.h>

@@ -1,4 +1,4 @@
-#include "server/nodes/remote/ask/near.h"
+#include "server/nodes/remote/copies/near.h"
 
 #include <stdlib.h>
 
@@ -15,7 +15,7 @@
 #include "server/nodes/control/routes.h"
 #include "server/nodes/near/borrowed.h"
 #include "server/nodes/near/heat.h"
-#include "server/nodes/remote/ask/lend.h"
+#include "server/nodes/remote/copies/lend.h"
 #include "server/nodes/remote/link/link.h"
 
 enum {

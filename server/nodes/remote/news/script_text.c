@@ -1,4 +1,4 @@
-#include "server/nodes/remote/ask/script_text.h"
+#include "server/nodes/remote/news/script_text.h"
 
 #include <stdlib.h>
 #include <xxhash.h>

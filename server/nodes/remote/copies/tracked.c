@@ -1,4 +1,4 @@
-#include "server/nodes/remote/ask/tracked.h"
+#include "server/nodes/remote/copies/tracked.h"
 
 #include <stdlib.h>
 
