@@ -1,6 +1,6 @@
 /* container.h - reads xz, bzip2, lz4, tar and zip, without writing to the disk.
  *
- * libarchive is optional, and is loaded when a file needs it. All errors go to unpack_fail(). */
+ * All errors go to unpack_fail(). */
 #ifndef CORRAL_BENCH_TRACE_CONTAINER_H
 #define CORRAL_BENCH_TRACE_CONTAINER_H
 

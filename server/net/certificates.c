@@ -7,7 +7,6 @@
 #include "server/base/log.h"
 #include "server/core/state.h"
 #include "server/tls/identity.h"
-#include "server/tls/seal.h"
 
 enum { LOOK_MS = 60 * 1000 }; /* how often the files are checked for changes */
 
@@ -37,28 +36,10 @@ static uint64_t mark_of(const struct options *o)
 
 /* ---- reading the files ---- */
 
-/* Returns false if the options require encrypted links between nodes, but encryption is not possible. */
-static bool can_seal(const struct options *o, char *err, size_t err_len)
-{
-    const char *missing = NULL;
-
-    if (options_seal_links(o))
-        missing = tls_seal_missing();
-    if (missing == NULL)
-        return true;
-    if (o->cluster_links == LINKS_EITHER)
-        log_event(LOG_LEVEL_WARNING, "links_in_clear", "reason=\"%s\"", LOG_STRING(missing));
-    else
-        snprintf(err, err_len, "cluster-links: %s", missing);
-    return o->cluster_links == LINKS_EITHER;
-}
-
 bool certificates_open(struct server *server, char *err, size_t err_len)
 {
     const struct options *o = &server->options;
 
-    if (!can_seal(o, err, err_len))
-        return false;
     server->certificates_mark = mark_of(o);
     return !tls_is_wanted(o) || tls_identity_new(o, NULL, &server->tls, err, err_len);
 }
@@ -66,13 +47,9 @@ bool certificates_open(struct server *server, char *err, size_t err_len)
 bool certificates_prepare(struct server *server, const struct options *o, struct tls_identity **out,
                           char *err, size_t err_len)
 {
-    struct tls_identity *before;
-    bool ok;
+    struct tls_identity *before = certificates_now(server);
+    bool ok = before == NULL || tls_identity_new(o, before, out, err, err_len);
 
-    if (!can_seal(o, err, err_len))
-        return false;
-    before = certificates_now(server);
-    ok = before == NULL || tls_identity_new(o, before, out, err, err_len);
     tls_identity_drop(&before);
     return ok;
 }

@@ -185,8 +185,6 @@ enum option_given options_given(const struct options *o, const char *name);
 /* Returns true if clients of a cluster get host names instead of addresses:
  * cluster-preferred-endpoint-type. */
 bool options_prefer_names(const struct options *o);
-/* Returns true if this is a node of a cluster, and its links to other nodes are encrypted. */
-bool options_seal_links(const struct options *o);
 
 /* Returns the number of Corral's own options. These come first in the table. */
 size_t options_count(void);

@@ -64,7 +64,7 @@ bool redis_option_read(const struct option_row *row, const char *value, char out
 
 /* ---- options that Corral cannot keep ---- */
 
-bool options_seal_links(const struct options *o)
+static bool seals_links(const struct options *o)
 {
     return o->cluster_enabled && (o->cluster_links == LINKS_SEALED ||
                                   (o->cluster_links == LINKS_EITHER && o->cluster_secret_file[0] != '\0'));
@@ -78,7 +78,7 @@ bool options_prefer_names(const struct options *o)
 /* Returns true if tls-cluster is fulfilled: no attacker can read the links between nodes. */
 static bool nobody_can_listen(const struct options *o)
 {
-    return !o->cluster_enabled || options_seal_links(o);
+    return !o->cluster_enabled || seals_links(o);
 }
 
 /* Returns true if the value promises something that Corral does not keep. */

@@ -11,8 +11,6 @@ enum { TLS_SEAL_BYTES = 32 };
 
 struct tls_channel;
 
-/* Returns why this process cannot encrypt links, or NULL if it can. */
-const char *tls_seal_missing(void);
 /* Creates a channel for one end of a link. It accepts only TLS. `asks` is true for the node that has opened
  * the connection. Each connection needs its own key. Returns NULL if memory is short. */
 struct tls_channel *tls_seal(const unsigned char key[TLS_SEAL_BYTES], int fd, bool asks);

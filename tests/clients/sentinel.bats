@@ -82,7 +82,6 @@ finish()
 
 @test "Sentinel clients find a single node as master and as replica, with TLS and two passwords" {
     needs openssl
-    grep -q -a -F libssl.so.3 "$CORRAL_BIN/corrald" || skip "built without OpenSSL"
     export CA_FILE=$DIR/node.pem PASSWORD=data
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 2 -subj /CN=localhost \
         -addext subjectAltName=DNS:localhost,IP:127.0.0.1 -keyout "$DIR/node.key" -out "$CA_FILE" 2>"$DIR/openssl"

@@ -87,7 +87,6 @@ back_up_moving_jobs() # [options]
     local i tls=(--tls --cacert "$DIR/node.pem")
 
     needs openssl
-    grep -q -a -F libssl.so.3 "$CORRAL_BIN/corrald" || skip "built without OpenSSL"
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=node -addext subjectAltName=IP:127.0.0.1 \
         -keyout "$DIR/node.key" -out "$DIR/node.pem" 2>/dev/null
     choose_port 'CLUSTER_PORTS[0]'

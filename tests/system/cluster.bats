@@ -332,7 +332,7 @@ hurry()
 @test "corral up runs nodes that share their keys, and stops all of them" {
     port=$(free_port 3)
     export REDISCLI_AUTH='sesame "x" \'
-    ! grep -q -a -F libmicrohttpd.so "$CORRAL_BIN/corrald" || web=(--http-port "$(free_port 3)") # one HTTP port for each node
+    web=(--http-port "$(free_port 3)") # one HTTP port for each node
     "$CORRAL_BIN/corral" up 3 --requirepass="$REDISCLI_AUTH" --dir "$BATS_TEST_TMPDIR/up" --port "$port" --memcache-port "$(free_port 3)" \
         --cluster-port "$(free_port 6)" --cluster-client-port "$(free_port 3)" --maxmemory 32mb "${web[@]}" \
         --unixsocket "$BATS_TEST_TMPDIR/r.sock" >"$BATS_TEST_TMPDIR/out" 2>&1 3>&- &

@@ -681,7 +681,6 @@ needs_known_redis()
 needs_web()
 {
     needs curl
-    grep -q -a -F libmicrohttpd.so "$CORRAL_BIN/corrald" || skip "built without libmicrohttpd"
     HTTP_PORT=$(free_port)
 }
 

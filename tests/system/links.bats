@@ -8,7 +8,6 @@ setup()
 {
     load helper
     needs python3
-    grep -q -a "corral link" "$CORRAL_BIN/corrald" || skip "built without OpenSSL"
     DIR=$BATS_TEST_TMPDIR
     (umask 077; "$CORRAL_BIN/corral" keygen >"$DIR/key")
     HEARD=$DIR/heard

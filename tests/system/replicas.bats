@@ -18,7 +18,6 @@ survive()
 }
 
 @test "kept keys of all types survive a crash, with encrypted links" {
-    grep -q -a "corral link" "$CORRAL_BIN/corrald" || skip "built without OpenSSL"
     (umask 077 && "$CORRAL_BIN/corral" keygen >"$BATS_TEST_TMPDIR/key")
     start_cluster 3 --standby kept --keep 'kept:* db:3' --maxmemory 256mb --threads 2 \
         --cluster-secret-file "$BATS_TEST_TMPDIR/key" --cluster-links sealed

@@ -118,7 +118,7 @@ filtered()
     start_node --save-file "$SAVED"
     code=$'#!lua name=lib\nredis.register_function{function_name="f", flags={"no-writes"}, description="says so",'
     code+=$' callback=function() return "here" end}\nredis.register_function("g", function() return 7 end)'
-    is lib cli FUNCTION LOAD "$code" || skip "this build has no Lua"
+    is lib cli FUNCTION LOAD "$code"
     cli FUNCTION LIST WITHCODE >"$BATS_TEST_TMPDIR/before"
     again
     cli FUNCTION LIST WITHCODE | cmp - "$BATS_TEST_TMPDIR/before"

@@ -5,7 +5,6 @@ setup()
 {
     load helper
     needs openssl
-    grep -q -a -F libssl.so.3 "$CORRAL_BIN/corrald" || skip "built without OpenSSL"
     DIR=$BATS_TEST_TMPDIR
     certificate node localhost
     TLS_PORT=$(free_port) MC_TLS_PORT=$(free_port)

@@ -111,7 +111,6 @@ END
 
 @test "/metrics says when the certificate in use or its chain expires" {
     needs openssl
-    grep -q -a -F libssl.so.3 "$CORRAL_BIN/corrald" || skip "built without OpenSSL"
     cd "$BATS_TEST_TMPDIR"
     expiry_of() { date -d "$(openssl x509 -noout -enddate -in "$1.pem" | cut -d= -f2)" +%s; }
     certificate node 30

@@ -1,9 +1,10 @@
 #include "server/command/dump/rdb.h"
 
+#include <limits.h>
 #include <math.h>
 #include <stdlib.h>
 
-#include "server/command/dump/lzf.h"
+#include <lzf.h>
 
 /* ---- numbers ---- */
 
@@ -131,16 +132,18 @@ static void put_number(struct rdb_text *text, int64_t number)
 
 static bool read_compressed(struct rdb_in *in, struct rdb_text *text)
 {
+    enum { LZF_GROWS = 264 / 3 + 1 }; /* the highest factor by which a string can grow */
     const uint8_t *from;
     uint64_t packed, len;
 
-    if (!rdb_length(in, &packed) || !rdb_length(in, &len) || packed > rdb_left(in) || len == 0 ||
-        len / LZF_GROWS > packed || (from = rdb_take(in, packed)) == NULL)
+    if (!rdb_length(in, &packed) || !rdb_length(in, &len) || packed > rdb_left(in) || packed == 0 ||
+        packed > UINT_MAX || len == 0 || len > UINT_MAX || len / LZF_GROWS > packed ||
+        (from = rdb_take(in, packed)) == NULL)
         return false;
     if ((text->owned = malloc(len)) == NULL)
         return false;
     text->bytes = (struct slice){text->owned, len};
-    return lzf_expand((struct slice){from, packed}, text->owned, len);
+    return lzf_decompress(from, (unsigned)packed, text->owned, (unsigned)len) == len;
 }
 
 bool rdb_text(struct rdb_in *in, struct rdb_text *text)

@@ -3,16 +3,10 @@
 #include <limits.h>
 #include <stdlib.h>
 
-#include "config.h"
-#include "server/base/process/library.h"
-
-#ifdef CORRAL_ZLIB
 #define ZLIB_CONST
+#include <brotli/decode.h>
 #include <zlib.h>
-#endif
-#ifdef CORRAL_ZSTD
 #include <zstd.h>
-#endif
 
 enum content_coding content_coding_named(struct slice name)
 {
@@ -49,31 +43,7 @@ static enum decoded make_room(struct plain *p)
     return DECODED;
 }
 
-#define LIBRARY_FILE(file_name, list)                                                                        \
-    {                                                                                                        \
-        .name = (file_name), .need = (file_name), .functions = (list), .len = sizeof(list) / sizeof *(list)  \
-    }
-
 /* ---- gzip and deflate ---- */
-
-#ifdef CORRAL_ZLIB
-static struct {
-    __typeof__(&inflateInit2_) begin;
-    __typeof__(&inflate) run;
-    __typeof__(&inflateReset) reset;
-    __typeof__(&inflateEnd) end;
-} zlib;
-
-static bool load_zlib(void)
-{
-    static const struct loaded_function functions[] = {{"inflateInit2_", (void **)&zlib.begin},
-                                                       {"inflate", (void **)&zlib.run},
-                                                       {"inflateReset", (void **)&zlib.reset},
-                                                       {"inflateEnd", (void **)&zlib.end}};
-    static struct library_file file = LIBRARY_FILE("libz.so.1", functions);
-
-    return library_missing(&file) == NULL;
-}
 
 static bool begins_gzip(const uint8_t *data, size_t len)
 {
@@ -96,12 +66,12 @@ static enum decoded inflate_all(z_stream *z, struct plain *p)
 
         z->next_out = p->data + p->len;
         z->avail_out = p->room - p->len < UINT_MAX ? (unsigned)(p->room - p->len) : UINT_MAX;
-        status = zlib.run(z, Z_NO_FLUSH);
+        status = inflate(z, Z_NO_FLUSH);
         p->len = (size_t)(z->next_out - p->data);
         if (status == Z_STREAM_END && !begins_gzip(z->next_in, z->avail_in))
             return DECODED;
         if (status == Z_STREAM_END) /* a gzip file may have several members */
-            status = zlib.reset(z);
+            status = inflateReset(z);
         if (status != Z_OK)
             return status == Z_BUF_ERROR   ? DECODED_CUT
                    : status == Z_MEM_ERROR ? DECODED_NO_MEMORY
@@ -116,36 +86,14 @@ static enum decoded decode_deflate(struct slice in, struct plain *p)
     z_stream z = {.next_in = in.data, .avail_in = (unsigned)in.len};
     enum decoded result;
 
-    if (!load_zlib())
-        return DECODED_UNSUPPORTED;
-    if (zlib.begin(&z, has_header(in) ? MAX_WBITS + ANY_HEADER : -MAX_WBITS, ZLIB_VERSION, sizeof z) != Z_OK)
+    if (inflateInit2(&z, has_header(in) ? MAX_WBITS + ANY_HEADER : -MAX_WBITS) != Z_OK)
         return DECODED_NO_MEMORY;
     result = inflate_all(&z, p);
-    zlib.end(&z);
+    inflateEnd(&z);
     return result;
 }
-#endif
 
 /* ---- zstd ---- */
-
-#ifdef CORRAL_ZSTD
-static struct {
-    __typeof__(&ZSTD_createDCtx) begin;
-    __typeof__(&ZSTD_decompressStream) run;
-    __typeof__(&ZSTD_isError) is_error;
-    __typeof__(&ZSTD_freeDCtx) end;
-} zstd;
-
-static bool load_zstd(void)
-{
-    static const struct loaded_function functions[] = {{"ZSTD_createDCtx", (void **)&zstd.begin},
-                                                       {"ZSTD_decompressStream", (void **)&zstd.run},
-                                                       {"ZSTD_isError", (void **)&zstd.is_error},
-                                                       {"ZSTD_freeDCtx", (void **)&zstd.end}};
-    static struct library_file file = LIBRARY_FILE("libzstd.so.1", functions);
-
-    return library_missing(&file) == NULL;
-}
 
 static enum decoded read_frames(ZSTD_DCtx *context, ZSTD_inBuffer *in, struct plain *p)
 {
@@ -153,10 +101,10 @@ static enum decoded read_frames(ZSTD_DCtx *context, ZSTD_inBuffer *in, struct pl
 
     while ((result = make_room(p)) == DECODED) {
         ZSTD_outBuffer out = {p->data, p->room, p->len};
-        size_t wanted = zstd.run(context, &out, in);
+        size_t wanted = ZSTD_decompressStream(context, &out, in);
 
         p->len = out.pos;
-        if (zstd.is_error(wanted))
+        if (ZSTD_isError(wanted))
             return DECODED_DAMAGED;
         if (in->pos == in->size && (wanted == 0 || out.pos < out.size))
             return wanted == 0 ? DECODED : DECODED_CUT;
@@ -170,57 +118,34 @@ static enum decoded decode_zstd(struct slice in, struct plain *p)
     ZSTD_DCtx *context;
     enum decoded result;
 
-    if (!load_zstd())
-        return DECODED_UNSUPPORTED;
-    if ((context = zstd.begin()) == NULL)
+    if ((context = ZSTD_createDCtx()) == NULL)
         return DECODED_NO_MEMORY;
     result = read_frames(context, &frames, p);
-    zstd.end(context);
+    ZSTD_freeDCtx(context);
     return result;
 }
-#endif
 
 /* ---- Brotli ---- */
 
-/* The declarations are those of <brotli/decode.h>, which the build does not need otherwise. */
-enum brotli_result { BROTLI_ERROR, BROTLI_DONE, BROTLI_NEEDS_INPUT, BROTLI_NEEDS_ROOM };
-static struct {
-    void *(*begin)(void *allocate, void *release, void *arg);
-    enum brotli_result (*run)(void *state, size_t *in_len, const uint8_t **in, size_t *out_len, uint8_t **out,
-                              size_t *total);
-    void (*end)(void *state);
-} brotli;
-
-static bool load_brotli(void)
-{
-    static const struct loaded_function functions[] = {
-        {"BrotliDecoderCreateInstance", (void **)&brotli.begin},
-        {"BrotliDecoderDecompressStream", (void **)&brotli.run},
-        {"BrotliDecoderDestroyInstance", (void **)&brotli.end}};
-    static struct library_file file = LIBRARY_FILE("libbrotlidec.so.1", functions);
-
-    return library_missing(&file) == NULL;
-}
-
 static enum decoded decode_brotli(struct slice in, struct plain *p)
 {
-    enum brotli_result status = BROTLI_NEEDS_ROOM;
+    BrotliDecoderResult status = BROTLI_DECODER_RESULT_NEEDS_MORE_OUTPUT;
     enum decoded result = DECODED;
-    void *state;
+    BrotliDecoderState *state;
 
-    if (!load_brotli())
-        return DECODED_UNSUPPORTED;
-    if ((state = brotli.begin(NULL, NULL, NULL)) == NULL)
+    if ((state = BrotliDecoderCreateInstance(NULL, NULL, NULL)) == NULL)
         return DECODED_NO_MEMORY;
-    while (status == BROTLI_NEEDS_ROOM && (result = make_room(p)) == DECODED) {
+    while (status == BROTLI_DECODER_RESULT_NEEDS_MORE_OUTPUT && (result = make_room(p)) == DECODED) {
         size_t room = p->room - p->len;
         uint8_t *to = p->data + p->len;
 
-        status = brotli.run(state, &in.len, &in.data, &room, &to, NULL);
+        status = BrotliDecoderDecompressStream(state, &in.len, &in.data, &room, &to, NULL);
         p->len = p->room - room;
     }
-    brotli.end(state);
-    return status == BROTLI_ERROR ? DECODED_DAMAGED : status == BROTLI_NEEDS_INPUT ? DECODED_CUT : result;
+    BrotliDecoderDestroyInstance(state);
+    return status == BROTLI_DECODER_RESULT_ERROR              ? DECODED_DAMAGED
+           : status == BROTLI_DECODER_RESULT_NEEDS_MORE_INPUT ? DECODED_CUT
+                                                              : result;
 }
 
 /* ---- all codings ---- */
@@ -228,12 +153,8 @@ static enum decoded decode_brotli(struct slice in, struct plain *p)
 enum decoded content_decode(enum content_coding coding, uint8_t **body, size_t *len, size_t max)
 {
     static enum decoded (*const decoders[CODING_UNSUPPORTED + 1])(struct slice, struct plain *) = {
-#ifdef CORRAL_ZLIB
         [CODING_DEFLATE] = decode_deflate,
-#endif
-#ifdef CORRAL_ZSTD
         [CODING_ZSTD] = decode_zstd,
-#endif
         [CODING_BROTLI] = decode_brotli,
     };
     struct plain plain = {.max = max};

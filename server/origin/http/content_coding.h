@@ -1,6 +1,5 @@
 /* content_coding.h - decompresses the body of an HTTP answer, and checks that it is complete.
- * libcurl could decompress it, too, but does not notice if the compressed data ends too early. The libraries
- * are loaded when they are first needed. libcurl itself depends on them. */
+ * libcurl could decompress it, too, but does not notice if the compressed data ends too early. */
 #ifndef CORRAL_ORIGIN_CONTENT_CODING_H
 #define CORRAL_ORIGIN_CONTENT_CODING_H
 

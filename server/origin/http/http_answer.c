@@ -2,8 +2,9 @@
 
 #include <stdio.h>
 
+#include <curl/curl.h>
+
 #include "server/origin/http/cache_control.h"
-#include "server/origin/http/http_date.h"
 
 enum { CLOCKS_DIFFER_S = 2 };
 
@@ -71,10 +72,25 @@ static bool read_seconds(struct slice value, int64_t *seconds)
     return value.len > 0;
 }
 
+/* Gets the seconds since 1970. Returns false if the date is invalid. */
+static bool read_date(struct slice value, int64_t *seconds)
+{
+    const int64_t year_2069 = 3124224000, year_2071 = 3187296000;
+    char text[64];
+
+    if (snprintf(text, sizeof text, "%.*s", (int)value.len, value.data) >= (int)sizeof text)
+        return false;
+    *seconds = curl_getdate(text, NULL);
+    /* "01-Jan-70" is a common way to say "expired", but libcurl reads it as 2070. */
+    if (*seconds >= year_2069 && *seconds < year_2071 && !strstr(text, "2069") && !strstr(text, "2070"))
+        *seconds = 0;
+    return *seconds != -1;
+}
+
 static void read_retry_after(struct http_head *h, struct slice value)
 {
     if (!read_seconds(value, &h->retry_after_s))
-        h->has_retry_date = http_date_read(value, &h->retry_date);
+        h->has_retry_date = read_date(value, &h->retry_date);
 }
 
 static void read_codings(struct http_head *h, struct slice list)
@@ -109,11 +125,11 @@ static void read_field(struct http_head *h, struct slice value)
         return;
     case FIELD_DATE:
         if (first)
-            h->has_date = http_date_read(value, &h->date);
+            h->has_date = read_date(value, &h->date);
         return;
     case FIELD_EXPIRES:
         if (first)
-            h->has_expires = http_date_read(value, &h->expires);
+            h->has_expires = read_date(value, &h->expires);
         return;
     case FIELD_RETRY_AFTER:
         if (first)

@@ -19,7 +19,7 @@ static void take_word(const char **list, char word[HOST_WORD_MAX])
 
 void hosts_read(PGconn *conn, struct hosts *hosts)
 {
-    PQconninfoOption *options = pq.conninfo(conn);
+    PQconninfoOption *options = PQconninfo(conn);
     const char *names = postgres_option(options, "host"), *ips = postgres_option(options, "hostaddr"),
                *ports = postgres_option(options, "port");
 
@@ -33,17 +33,17 @@ void hosts_read(PGconn *conn, struct hosts *hosts)
         if (h->port[0] == '\0')
             strcpy(h->port, DEFAULT_PORT);
     }
-    pq.conninfoFree(options);
+    PQconninfoFree(options);
 }
 
 void hosts_of_url(const char *url, struct hosts *hosts)
 {
-    PGconn *conn = pq.connectStartParams((const char *[]){"dbname", NULL}, (const char *[]){url, NULL}, 1);
+    PGconn *conn = PQconnectStartParams((const char *[]){"dbname", NULL}, (const char *[]){url, NULL}, 1);
 
     hosts->len = 0;
     if (conn != NULL) {
         hosts_read(conn, hosts);
-        pq.finish(conn);
+        PQfinish(conn);
     }
 }
 
@@ -51,9 +51,9 @@ struct host host_in_use(PGconn *conn)
 {
     struct host h;
 
-    snprintf(h.name, sizeof h.name, "%s", pq.host(conn));
-    snprintf(h.ip, sizeof h.ip, "%s", pq.hostaddr(conn));
-    snprintf(h.port, sizeof h.port, "%s", pq.port(conn)[0] != '\0' ? pq.port(conn) : DEFAULT_PORT);
+    snprintf(h.name, sizeof h.name, "%s", PQhost(conn));
+    snprintf(h.ip, sizeof h.ip, "%s", PQhostaddr(conn));
+    snprintf(h.port, sizeof h.port, "%s", PQport(conn)[0] != '\0' ? PQport(conn) : DEFAULT_PORT);
     return h;
 }
 

@@ -86,8 +86,8 @@ bool visibility_drop_all(struct visibility *v, struct postgres_error *e)
     if (v->running == NULL)
         return false;
     drop_all(v->followed);
-    if (pq.ntuples(v->running) == 0) {
-        pq.clear(v->running);
+    if (PQntuples(v->running) == 0) {
+        PQclear(v->running);
         v->running = NULL;
     }
     return true;
@@ -95,12 +95,12 @@ bool visibility_drop_all(struct visibility *v, struct postgres_error *e)
 
 static void drop_all_again(struct visibility *v, const struct snapshot *s)
 {
-    for (int i = 0; i < pq.ntuples(v->running); i++) {
-        if (!has_ended(s, (uint32_t)strtoul(pq.getvalue(v->running, i, 0), NULL, 10)))
+    for (int i = 0; i < PQntuples(v->running); i++) {
+        if (!has_ended(s, (uint32_t)strtoul(PQgetvalue(v->running, i, 0), NULL, 10)))
             return;
     }
     drop_all(v->followed);
-    pq.clear(v->running);
+    PQclear(v->running);
     v->running = NULL;
 }
 
@@ -132,9 +132,9 @@ static bool ask_snapshot(struct visibility *v, int64_t now_ms, struct postgres_e
     v->asked_ms = now_ms;
     if (now_ms + BURST_MS >= v->paced_ms)
         v->paced_ms = (v->paced_ms > now_ms ? v->paced_ms : now_ms) + PAUSE_MS;
-    return pq.sendQuery(v->conn, "SELECT pg_current_snapshot(), current_setting('synchronous_standby_names') "
-                                 "<> '', " POSTGRES_STARTED) != 0 ||
-           fail(e, pq.errorMessage(v->conn));
+    return PQsendQuery(v->conn, "SELECT pg_current_snapshot(), current_setting('synchronous_standby_names') "
+                                "<> '', " POSTGRES_STARTED) != 0 ||
+           fail(e, PQerrorMessage(v->conn));
 }
 
 static bool take_snapshot(struct visibility *v, const struct row_changes *changes, struct postgres_error *e)
@@ -144,14 +144,14 @@ static bool take_snapshot(struct visibility *v, const struct row_changes *change
 
     if (r == NULL)
         return false;
-    if (strcmp(pq.getvalue(r, 0, 2), row_changes_started(changes)) != 0) {
-        pq.clear(r);
+    if (strcmp(PQgetvalue(r, 0, 2), row_changes_started(changes)) != 0) {
+        PQclear(r);
         return fail(e, "The address of the database leads to another server now");
     }
-    snapshot = read_snapshot(pq.getvalue(r, 0, 0));
-    v->has_standby = pq.getvalue(r, 0, 1)[0] == 't';
+    snapshot = read_snapshot(PQgetvalue(r, 0, 0));
+    v->has_standby = PQgetvalue(r, 0, 1)[0] == 't';
     v->asks = false;
-    pq.clear(r);
+    PQclear(r);
     deletes_repeat(has_ended, &snapshot);
     v->names_left = deletes_invisible();
     if (v->running != NULL)
@@ -164,9 +164,9 @@ bool visibility_turn(struct visibility *v, const struct row_changes *changes, st
 {
     int64_t now_ms = clock_steady().ms;
 
-    if (!pq.consumeInput(v->conn))
-        return fail(e, pq.errorMessage(v->conn));
-    if (v->asks && pq.flush(v->conn) == 0 && !pq.isBusy(v->conn) && !take_snapshot(v, changes, e))
+    if (!PQconsumeInput(v->conn))
+        return fail(e, PQerrorMessage(v->conn));
+    if (v->asks && PQflush(v->conn) == 0 && !PQisBusy(v->conn) && !take_snapshot(v, changes, e))
         return false;
     if (deletes_invisible() > NAMES_MAX)
         return fail(e, "Too many changed rows are not visible yet. This command begins again");
@@ -210,13 +210,13 @@ void visibility_close(struct visibility **visibility)
         return;
     deletes_repeat(always, NULL); /* after the next connect, all keys are dropped anyway */
     if (v->running != NULL)
-        pq.clear(v->running);
-    pq.finish(v->conn);
+        PQclear(v->running);
+    PQfinish(v->conn);
     free(v);
     *visibility = NULL;
 }
 
 int visibility_socket(const struct visibility *v)
 {
-    return pq.socket(v->conn);
+    return PQsocket(v->conn);
 }

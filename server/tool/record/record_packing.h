@@ -12,7 +12,7 @@ enum {
 
 struct record_packing;
 
-/* Returns NULL if this build cannot pack. */
+/* Returns NULL if memory is short. */
 struct record_packing *record_packing_new(void);
 void record_packing_free(struct record_packing **);
 /* Makes the dictionary from the values so far, and waits for it. */

@@ -51,13 +51,12 @@ int do_pack_try(struct node *node, const struct args *args)
     /* `found` and `side` are used until the program ends, like those of `corral import`. */
     static struct server_sample found;
     static struct side side = {.only_db = -1};
-    const char *missing = pack_missing();
     struct sample_result result;
 
     (void)node;
     found.sample = sample_new();
-    if (missing != NULL || found.sample == NULL) {
-        fprintf(stderr, "corral: %s\n", missing != NULL ? missing : "out of memory");
+    if (found.sample == NULL) {
+        fprintf(stderr, "corral: out of memory\n");
         return 1;
     }
     if (!server_read_address(args->words[0], &side, &is_memcached))

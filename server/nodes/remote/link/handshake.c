@@ -32,8 +32,7 @@ struct handshake_self handshake_self_of(const struct server *server, instant ste
     memcpy(self.cluster, control_identity(control)->id, sizeof self.cluster);
     self.must_seal = links == LINKS_SEALED;
     self.may_seal =
-        self.must_seal || (links == LINKS_EITHER && server->options.cluster_secret_file[0] != '\0' &&
-                           tls_seal_missing() == NULL);
+        self.must_seal || (links == LINKS_EITHER && server->options.cluster_secret_file[0] != '\0');
     return self;
 }
 

@@ -88,6 +88,10 @@ static void expires_is_relative_to_the_date_of_the_origin(void **state)
     is_good_for(60,
                 "Expires: Sun, 06 Nov 1994 09:01:00 GMT\n"); /* without a Date, the node's own clock counts */
     is_good_for(60, "Date: today\nExpires: Sun, 06 Nov 1994 09:01:00 GMT\n");
+    is_good_for(60, "Expires: Sunday, 06-Nov-94 09:01:00 GMT\n");
+    is_good_for(60, "Expires: Sun Nov  6 09:01:00 1994\n");
+    is_good_for(60, "Expires: sun, 6-nov-1994 09:01:00 UTC\n");
+    is_good_for(60, "Expires: Sun, 06 Nov 1994 10:01:00 +0100\n");
     is_good_for(INT32_MAX, "Expires: Fri, 31 Dec 9999 23:59:59 GMT\n");
 }
 
@@ -97,6 +101,12 @@ static void an_invalid_expires_means_expired(void **state)
     is_not_kept("Expires: 0\n");
     is_not_kept("Expires: -1\n");
     is_not_kept("Expires:\n");
+    is_not_kept("Expires: now\n");
+    is_not_kept("Expires: Wed, 31-Dec-69 23:59:59 GMT\n");
+    is_not_kept("Expires: 2145916555\n");
+    is_not_kept("Expires: 2037-11-06T08:49:37Z\n");
+    is_not_kept("Expires: Fri, 06 Nov 2037 25:49:37 GMT\n");
+    is_not_kept("Expires: Thu, 01-Jan-70 00:00:01 GMT\n");
     is_not_kept("Expires: Thu, 19 Nov 1981 08:52:00 GMT\n");
     is_not_kept(DATE "Expires: Sun, 06 Nov 1994 08:49:37 GMT\n");
     is_not_kept("Expires: 0\nExpires: Fri, 31 Dec 9999 23:59:59 GMT\n");

@@ -1046,9 +1046,5 @@ int main(int argc, char **argv)
 
     if (argc > 1)
         cmocka_set_test_filter(argv[1]);
-    if (pack_missing() != NULL) {
-        print_message("skipped: %s\n", pack_missing());
-        return 0;
-    }
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -339,8 +339,7 @@ static void readers_are_right_during_new_policies_and_flushes(void **state)
 static void readers_are_right_while_dictionaries_are_replaced(void **state)
 {
     (void)state;
-    if (pack_missing() == NULL)
-        storm("adaptive", UINT64_C(4) * MIB, DISTURB_DICTIONARIES);
+    storm("adaptive", UINT64_C(4) * MIB, DISTURB_DICTIONARIES);
 }
 
 /* With an argument, only the tests run whose names match it. */

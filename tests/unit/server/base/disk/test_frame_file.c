@@ -302,8 +302,6 @@ static void test_compressed_frames_are_small_and_go_on_after_a_restart(void **st
     uint64_t plain = 0;
 
     (void)state;
-    if (compress_missing() != NULL)
-        skip();
     assert_true(frame_writer_create(&w, path, FRAME_FILE_JOURNAL) && frame_writer_publish(&w, path));
     for (unsigned i = 0; i < VALUES; i++) {
         struct iovec part;
@@ -372,8 +370,6 @@ static void test_a_block_is_not_decompressed_beyond_the_limit(void **state)
     struct slice block, plain;
 
     (void)state;
-    if (compress_missing() != NULL)
-        skip();
     assert_true(compressor_next(c, &input, &block) && input.is_done);
     assert_true(decompressor_run(d, block, sizeof zeros, &plain) && plain.len == sizeof zeros);
     decompressor_restart(d);
