@@ -205,13 +205,11 @@ uint8_t *peer_put_hello(uint8_t *p, const struct peer_hello *hello)
 
 uint8_t *peer_put_challenge(uint8_t *p, const struct peer_challenge *c)
 {
-    p = put32(
-        put_greeting(p, PEER_CHALLENGE, c->features != 0 ? PEER_LONG_CHALLENGE_BYTES : PEER_CHALLENGE_BYTES),
-        c->version);
+    p = put32(put_greeting(p, PEER_CHALLENGE, PEER_CHALLENGE_BYTES), c->version);
     p = put_bytes(p, c->node, sizeof c->node);
     p = put_bytes(p, c->nonce, sizeof c->nonce);
     p = put_bytes(put32(p, c->key), c->proof, sizeof c->proof);
-    return c->features != 0 ? put_bytes(number_put(p, c->features, 8), c->salt, sizeof c->salt) : p;
+    return put_bytes(number_put(p, c->features, 8), c->salt, sizeof c->salt);
 }
 
 uint8_t *peer_put_proof(uint8_t *p, const struct peer_proof *proof)
@@ -220,28 +218,17 @@ uint8_t *peer_put_proof(uint8_t *p, const struct peer_proof *proof)
     return put_bytes(p, proof->proof, sizeof proof->proof);
 }
 
-/* These marks are at the beginning of the nonce. The clock's value is between the first two marks. */
-static const uint8_t clock_mark[8] = {'m', 'y', ' ', 'c', 'l', 'o', 'c', 'k'},
-                     flags_mark[4] = {0xff, 'n', 'e', 'w'}, seal_mark[4] = {'s', 'e', 'a', 'l'},
-                     loans_mark[4] = {'l', 'e', 'n', 'd'}, joins_mark[3] = "jn";
-enum {
-    SEAL_AT = sizeof clock_mark + 4 + sizeof flags_mark,
-    LOANS_AT = SEAL_AT + sizeof seal_mark,
-    JOINS_AT = LOANS_AT + sizeof loans_mark,
-};
+static const uint8_t seal_mark[4] = {'s', 'e', 'a', 'l'};
+enum { CLOCK_AT = 8, SEAL_AT = 16 }; /* in a nonce */
 
 void peer_nonce_put_clock(uint8_t nonce[PEER_NONCE_BYTES], uint32_t clock_ms)
 {
-    uint8_t *p = put32(put_bytes(nonce, clock_mark, sizeof clock_mark), clock_ms);
-
-    put_bytes(p, flags_mark, sizeof flags_mark);
-    put_bytes(nonce + LOANS_AT, loans_mark, sizeof loans_mark);
-    put_bytes(nonce + JOINS_AT, joins_mark, sizeof joins_mark);
+    put32(nonce + CLOCK_AT, clock_ms);
 }
 
 uint32_t peer_nonce_clock(const uint8_t nonce[PEER_NONCE_BYTES])
 {
-    return get32(nonce + sizeof clock_mark);
+    return get32(nonce + CLOCK_AT);
 }
 
 void peer_nonce_put_seal(uint8_t nonce[PEER_NONCE_BYTES])
@@ -290,18 +277,16 @@ bool peer_challenge_decode(struct slice body, struct peer_challenge *out)
 {
     const uint8_t *p = body.data;
 
-    if (body.len != PEER_CHALLENGE_BYTES && body.len != PEER_LONG_CHALLENGE_BYTES)
+    if (body.len != PEER_CHALLENGE_BYTES)
         return false;
     *out = (struct peer_challenge){.version = get32(p)};
     p = take_bytes(p + 4, out->node, sizeof out->node);
     p = take_bytes(p, out->nonce, sizeof out->nonce);
     out->key = get32(p);
     p = take_bytes(p + 4, out->proof, sizeof out->proof);
-    if (body.len == PEER_CHALLENGE_BYTES)
-        return true;
     out->features = number_get(p, 8);
     take_bytes(p + 8, out->salt, sizeof out->salt);
-    return out->features != 0;
+    return true;
 }
 
 bool peer_proof_decode(struct slice body, struct peer_proof *out)

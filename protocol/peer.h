@@ -23,7 +23,7 @@
  *                a list follows the reply. For each key: 4 length   name. At the end: 4 length of the list
  *   ANSWER to a BUNDLE   1 status, then for each request: 4 length   1 status   the reply
  *   HELLO        4 version   16 cluster   20 node id   32 nonce
- *   CHALLENGE    4 version   20 node id   32 nonce   4 key id   32 proof   [8 features   16 salt]
+ *   CHALLENGE    4 version   20 node id   32 nonce   4 key id   32 proof   8 features   16 salt
  *   PROOF        4 key id   32 proof
  *   PARKED, FORGET   empty
  *   other kinds  see the headers that messages.def names
@@ -33,12 +33,10 @@
  * refuses all others.
  *
  * During an upgrade of the cluster, nodes also talk to older versions, which close a link that brings an
- * unknown frame. So a node announces its features (enum peer_knows) in its CHALLENGE. It does this only if
- * the nonce of the HELLO asks for them, because nodes of 0.2.0 refuse a longer CHALLENGE.
+ * unknown frame. So a node announces its features (enum peer_knows) in its CHALLENGE.
  *
- * Those nodes look for marks in the nonces instead: for the clock, for three features, and for encryption.
- * Add no further mark. The marks leave only 5 random bytes in the nonce of a CHALLENGE, which is why it also
- * has a salt. Nodes before 0.2.0 are refused. */
+ * Parts of the nonces are not random. They carry the clock and a mark for encryption, and in a HELLO the mark
+ * "features", without which a node of 0.4.0 would not announce any. */
 #ifndef CORRAL_PEER_H
 #define CORRAL_PEER_H
 
@@ -53,11 +51,11 @@ enum {
     PEER_NONCE_BYTES = 32,
     PEER_PROOF_BYTES = 32,
     PEER_HELLO_BYTES = 4 + PEER_CLUSTER_BYTES + PEER_NODE_BYTES + PEER_NONCE_BYTES,
-    PEER_CHALLENGE_BYTES = 4 + PEER_NODE_BYTES + PEER_NONCE_BYTES + 4 + PEER_PROOF_BYTES,
     PEER_SALT_BYTES = 16,
-    PEER_LONG_CHALLENGE_BYTES = PEER_CHALLENGE_BYTES + 8 + PEER_SALT_BYTES,
+    PEER_CHALLENGE_BYTES =
+        4 + PEER_NODE_BYTES + PEER_NONCE_BYTES + 4 + PEER_PROOF_BYTES + 8 + PEER_SALT_BYTES,
     PEER_PROOF_BODY_BYTES = 4 + PEER_PROOF_BYTES,
-    PEER_GREETING_MAX = PEER_HEADER + PEER_LONG_CHALLENGE_BYTES, /* the longest frame of a handshake */
+    PEER_GREETING_MAX = PEER_HEADER + PEER_CHALLENGE_BYTES, /* the longest frame of a handshake */
     PEER_REQUEST_HEAD = 16,
     PEER_FEED_BYTES = 25,
 };
@@ -65,14 +63,12 @@ enum {
 #define PEER_FOR_EVER UINT32_MAX /* in PARKED: the waiting time is unknown */
 /* The id of an ANSWER that nobody has asked for. With PEER_CLOSING, it announces the end of the link.
  *
- * A FORGET with this id says that a client has disconnected, and `epoch` is the id of this client. Older
- * nodes ignore it. */
+ * A FORGET with this id says that a client has disconnected, and `epoch` is the id of this client. */
 #define PEER_NO_CALL UINT32_MAX
 /* A read may wait for a value that another client loads, but only while it holds up nothing else. Only the
- * node of its client can see that. Nodes that do so set the first of these bits in every asker; to older
- * nodes it is a part of the number. They get the second bit in the time of a PARKED, unless it is
- * PEER_FOR_EVER: if the client sends another request, they answer with FORGET, and the read is answered at
- * once. */
+ * node of its client can see that. It sets the first of these bits in the asker of each client, and gets the
+ * second bit in the time of a PARKED, unless that is PEER_FOR_EVER: if the client sends another request, it
+ * answers with FORGET, and the read is answered at once. */
 #define PEER_ASKER_YIELDS  ((uint64_t)1 << 63)
 #define PEER_PARKED_YIELDS ((uint32_t)1 << 31)
 /* Set in the asker if a client with memcached's binary protocol has asked for the version. Then it is not one
@@ -93,29 +89,15 @@ enum peer_kind {
 };
 enum { PEER_BUNDLE_MAX = 32 };
 
-/* The features of a node. A CHALLENGE has room for 64. For nodes of 0.2.0, the lowest eight are also in each
- * ANSWER. The two for bundles change while a link is up, so they are only in an ANSWER. */
+/* The features of a node. A CHALLENGE has room for 64. The lowest eight can change while a link is up, so
+ * each ANSWER replaces them. */
 enum peer_knows {
-    PEER_KNOWS_BUNDLES = 1,       /* 2 and 8 were used for copies */
-    PEER_KNOWS_TEXT_BUNDLES = 16, /* a BUNDLE may contain memcached's `get` */
+    PEER_KNOWS_BUNDLES = 1 | 16, /* it takes a BUNDLE now; only in an ANSWER */
     PEER_KNOWS_IN_ANSWER = 255,
-    /* What every supported version knows. Nodes of 0.2.0 and 0.3.0 still test each of these bits. */
-    PEER_KNOWS_BASICS = 4 | 32 | 64 | 128 | 1 << 8 | 1 << 9 | 1 << 10,
-    PEER_KNOWS_BALLOTS = 1 << 11,
-    /* It obeys PEER_IN_ROUND, and a BUNDLE may contain binary packets and requests with several keys. */
-    PEER_KNOWS_ROUNDS = 1 << 12,
-    PEER_KNOWS_LOADS = 1 << 13, /* a MOVE also brings the open loads of its keys */
-    PEER_KNOWS_COUNTS = 1 << 14,
-    /* it obeys PEER_GUARDED, and a MOVE brings the ages of locks */
-    PEER_KNOWS_GUARDS = 1 << 15,
-    PEER_KNOWS_LASTING_MOVES = 1 << 16 /* it is newer than 0.4.0. The next release takes the next bit */
-};
-/* The features of this version. */
-enum {
-    PEER_FEATURES = PEER_KNOWS_BASICS | PEER_KNOWS_LOADS | PEER_KNOWS_GUARDS | PEER_KNOWS_ROUNDS |
-                    PEER_KNOWS_LASTING_MOVES
-#define MESSAGE(name, kind, needs, ...) | (needs)
-#include "protocol/messages.def"
+    /* What every supported version announces. Nodes of 0.4.0 test these bits one by one. */
+    PEER_KNOWS_BASICS = 0xffe4,
+    PEER_KNOWS_LASTING_MOVES = 1 << 16, /* it is newer than 0.4.0. The next release takes the next bit */
+    PEER_FEATURES = PEER_KNOWS_BASICS | PEER_KNOWS_LASTING_MOVES /* those of this version */
 };
 
 enum peer_dialect { PEER_RESP2, PEER_RESP3, PEER_TEXT, PEER_BINARY };
@@ -234,15 +216,14 @@ struct peer_challenge {
     uint8_t node[PEER_NODE_BYTES], nonce[PEER_NONCE_BYTES];
     uint32_t key;
     uint8_t proof[PEER_PROOF_BYTES];
-    uint64_t features; /* 0: the CHALLENGE is short, and has no salt either */
+    uint64_t features;
     uint8_t salt[PEER_SALT_BYTES];
 };
 struct peer_proof {
     uint32_t key;
     uint8_t proof[PEER_PROOF_BYTES];
 };
-/* Writes the current time of this node's clock into a random nonce. It adds the marks that nodes of 0.2.0
- * and 0.3.0 look for. */
+/* Writes the current time of this node's clock into a random nonce. */
 void peer_nonce_put_clock(uint8_t nonce[PEER_NONCE_BYTES], uint32_t clock_ms);
 uint32_t peer_nonce_clock(const uint8_t nonce[PEER_NONCE_BYTES]);
 /* A node announces with this mark that it encrypts the link if the other node does, too. The proofs include

@@ -92,8 +92,8 @@ void miss_add(const struct worker *w, struct miss *at, const struct miss *miss)
         return;
     }
     before = *at;
-    overtaken = before.moved != miss->moved || (miss->link != 0 && before.link != miss->link) ||
-                (miss->here && fetching_has_changed(f, miss->key, before.when));
+    overtaken =
+        before.moved != miss->moved || (miss->here && fetching_has_changed(f, miss->key, before.when));
     *at = *miss;
     at->old_at = overtaken ? before.at : before.old_at;
     /* The next value of a single thread must not be refused for the same change again. */

@@ -24,7 +24,6 @@ struct miss {
     instant cleared_at;
     instant lapses; /* if `streak` is 0: until when the value of another thread is expected */
     uint32_t moved; /* how often the key had moved to another node, as far as this node knew */
-    uint32_t link;  /* links_serial() of the read, if an older node may have answered it */
     uint32_t drops; /* the lower half of store_last_drop() at the first miss */
     uint32_t count;
     uint32_t streak; /* how many have come since its last value */

@@ -31,7 +31,7 @@ static bool sends_together(const struct exec *x)
     return n > 1;
 }
 
-/* Returns false for clients of old nodes, which do not say when the client sends another request. */
+/* Returns false if another node asks on its own behalf, because it will not cut the wait short. */
 static bool client_yields(const struct exec *x)
 {
     return x->asked == NULL || (x->asked->asker & PEER_ASKER_YIELDS);

@@ -28,7 +28,7 @@
  * 5. A round has at most BATCH_EXTENDED requests and ROUND_KEYS keys, and takes about 1 MB of input
  *    (net/window.h). Each node stops after ROUND_REPLY_BYTES of replies. If the clients use much memory
  *    (overload_is_far()), a round ends with its batch.
- * 6. An older node, or one whose link is not working, only gets requests with one key from among the first
+ * 6. A node whose link is not working only gets requests with one key from among the first
  *    BATCH of a round. It keeps their order within a bundle, and among those that are sent by themselves
  *    (inbound/pipeline_order.h).
  * 7. A write of one key may release a lock, so it ends a round in which a transaction or a request with

@@ -27,11 +27,9 @@ struct target *round_target(struct round *r, uint16_t node)
     /* If one of the requests took a detour, their order could change. */
     *t = (struct target){.node = node, .is_closed = detour_to(r->x->worker, node, 0) != node};
     t->is_closed |= !outage_is_worth_asking(r->x, node);
-    t->keeps_order = link_is_up(l) && link_knows(l, PEER_KNOWS_ROUNDS) && !l->ends && !link_is_bad(l) &&
-                     wait_budget_is_full(&s->budget);
-    t->takes_bundles =
-        link_knows(l, s->dialect == DIALECT_RESP ? PEER_KNOWS_BUNDLES : PEER_KNOWS_TEXT_BUNDLES) &&
-        (t->keeps_order || !s->binary) && (s->modes & ~(unsigned)SESSION_LIMITED) == 0;
+    t->keeps_order = link_is_up(l) && !l->ends && !link_is_bad(l) && wait_budget_is_full(&s->budget);
+    t->takes_bundles = link_knows(l, PEER_KNOWS_BUNDLES) && (t->keeps_order || !s->binary) &&
+                       (s->modes & ~(unsigned)SESSION_LIMITED) == 0;
     return t;
 }
 
@@ -67,7 +65,6 @@ void round_sent(struct round *r, struct target *t, struct ask *a, bool writes, s
     if (writes && x->server->standby != NULL)
         protection_news_note_write(x, t->node);
     a->to = x->worker->routes.routes->view->members[t->node].id;
-    a->link = links_serial(x->worker->links, t->node);
     ask_sent(x, a, t->node, call);
     note_frame(t, a);
 }
@@ -86,7 +83,6 @@ bool round_fits_bundle(const struct exec *x, const struct target *t, const struc
 {
     const struct command *c = e->command;
 
-    /* An older node would leave out MGET and its relatives, even with one key. */
     return t->takes_bundles && (c->flags & (CMD_FAST | CMD_BRIEF)) && command_is_of_one_key(c, &e->request) &&
            e->key.data != NULL && e->end - e->begin <= BUNDLED_BYTES &&
            (t->keeps_order || c->asks == ASK_BY_KEYS || c->asks == ASK_HOLDERS_HITS) &&
@@ -98,7 +94,7 @@ bool round_bundle_extras(struct exec *x, const struct target *t, const struct en
 {
     return extras == NULL || !extras->has_miss ||
            (t->keeps_order &&
-            remote_miss_flag(x->worker, &extras->miss, extras->reads, key_slice(&e->key), t->node) == 0);
+            remote_miss_flag(x->worker, &extras->miss, extras->reads, key_slice(&e->key)) == 0);
 }
 
 void round_bundle(struct round *r, struct target *t, struct forward *f, const struct entry *e,

@@ -92,7 +92,7 @@ static bool make_part(const struct round *r, const struct target *t, const struc
             p->words[n++] = word[k];
     }
     p->request = (struct request){.argv = p->words, .argc = n};
-    p->flags = c->asks == ASK_HOLDERS_OK ? remote_misses_flag(r->x, &p->request, 1, step, t->node) : 0;
+    p->flags = c->asks == ASK_HOLDERS_OK ? remote_misses_flag(r->x, &p->request, 1, step) : 0;
     p->bundled = t->takes_bundles && (may_bundle || insists(r->x, e));
     if (p->bundled && (c->flags & CMD_WRITE)) /* see stages_run_at_once() */
         p->bundled = p->flags == 0 && peer_request_size(&p->request) <= BUNDLED_BYTES &&

@@ -177,21 +177,6 @@ void election_turn(struct election *e, struct sentinel_nodes nodes, const struct
         adopt(e, (struct master_choice){e->own.choice.epoch + 1, next->id, next->boots});
 }
 
-/* Returns the master that older versions name with `sentinel-master common`, or NULL if no node has such a
- * version. */
-static const struct sentinel_node *master_of_old_nodes(const struct election *e, struct sentinel_nodes nodes)
-{
-    const struct sentinel_node *first = NULL;
-    bool some = false;
-
-    for (size_t i = 0; i < nodes.len; i++) {
-        some |= nodes.all[i].is_old;
-        if (first == NULL && is_candidate(e, &nodes.all[i]))
-            first = &nodes.all[i];
-    }
-    return some ? first : NULL;
-}
-
 const struct sentinel_node *election_master(const struct election *e, struct sentinel_nodes nodes)
 {
     const struct sentinel_node *master;
@@ -201,7 +186,6 @@ const struct sentinel_node *election_master(const struct election *e, struct sen
     if (nodes.len == 1)
         // cppcheck-suppress returnDanglingLifetime ; the caller owns the array
         return &nodes.all[0];
-    if ((master = master_of_old_nodes(e, nodes)) == NULL)
-        master = find_chosen(e, nodes);
+    master = find_chosen(e, nodes);
     return master != NULL && master->has_answered ? master : NULL;
 }

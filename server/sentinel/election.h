@@ -47,7 +47,6 @@ struct sentinel_node {
     struct sentinel_ports ports; /* valid when the node has answered */
     bool is_self, is_active;     /* not active: it is about to stop, or has weight 0 */
     bool has_answered;
-    bool is_old;    /* it has a sentinel-port, but its version knows no ballots */
     bool is_fit;    /* by its latest ballot */
     uint64_t heard; /* the generation of that ballot */
     uint64_t told;  /* the latest generation of this node's ballot that it has answered */
@@ -64,7 +63,7 @@ struct sentinel_node *sentinel_nodes_find(struct sentinel_nodes nodes, const str
 
 static inline bool sentinel_node_takes_ballots(const struct sentinel_node *node)
 {
-    return !node->is_self && node->ports.sentinel != 0 && !node->is_old;
+    return !node->is_self && node->ports.sentinel != 0;
 }
 
 struct election {

@@ -1,7 +1,6 @@
 /* sentinel_nodes.c - follows the other nodes, exchanges ballots with them, and publishes changes.
  *
- * The records of the gossip have no room for more ports. So worker 0 sends NODES to each new process, which
- * all versions answer. */
+ * The records of the gossip have no room for more ports. So worker 0 sends NODES to each new process. */
 #include <arpa/inet.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -193,15 +192,6 @@ static void ask(struct worker *w, uint16_t member, struct sentinel_node *node,
         free(a);
 }
 
-static void send_ballot(struct worker *w, struct sentinel *s, uint16_t member, struct sentinel_node *node)
-{
-    const struct link *link = links_to(w->links, member);
-
-    node->is_old = link_is_up(link) && !link_takes(link, PEER_BALLOT);
-    if (link_is_up(link) && !node->is_old)
-        ask(w, member, node, &s->election.own);
-}
-
 static void ask_others(struct worker *w, struct sentinel *s, const struct view *view)
 {
     for (size_t i = 0; i < s->nodes.len; i++) {
@@ -213,10 +203,10 @@ static void ask_others(struct worker *w, struct sentinel *s, const struct view *
             !view_lives(view, member = view_find(view, &node->id)) ||
             routes_boots(&view->members[member]) != node->boots)
             continue;
-        if (node->has_answered)
-            send_ballot(w, s, member, node);
-        else
+        if (!node->has_answered)
             ask(w, member, node, NULL);
+        else if (link_is_up(links_to(w->links, member)))
+            ask(w, member, node, &s->election.own);
     }
 }
 

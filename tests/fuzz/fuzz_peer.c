@@ -58,10 +58,7 @@ static void check_greeting(const struct peer_header *h, struct slice body, const
         HOLDS(peer_hello_decode(body, &hello));
         end = peer_put_hello(room, &hello);
     } else if (h->kind == PEER_CHALLENGE) {
-        if (!peer_challenge_decode(body, &challenge)) {
-            HOLDS(body.len != PEER_CHALLENGE_BYTES);
-            return;
-        }
+        HOLDS(peer_challenge_decode(body, &challenge));
         end = peer_put_challenge(room, &challenge);
     } else {
         HOLDS(peer_proof_decode(body, &proof));

@@ -334,7 +334,7 @@ static inline void channel_await_frame(struct channel *c, struct node *n, struct
     }
 }
 
-/* Lets the node open its link to the other one. If that has no features, the node's probe comes next. */
+/* Lets the node open its link to the other one. If that lacks basic features, the node refuses it. */
 static inline struct channel node_link_out(struct node *n, uint64_t features)
 {
     struct link *l = links_to(n->worker->links, n->other);
@@ -355,8 +355,13 @@ static inline struct channel node_link_out(struct node *n, uint64_t features)
     channel_await_frame(&c, n, &h, &body);
     HOLDS(handshake_greeted(&handshake, &self, &h, body, &end) == HANDSHAKE_OK);
     channel_send(&c, (struct slice){frame, (size_t)(end - frame)});
-    channel_await_frame(&c, n, &h, &body);
-    HOLDS(handshake_proven(&handshake, &self, &h, body) == HANDSHAKE_OK && link_is_up(l) == (features != 0));
+    while (l->state == LINK_GREETING)
+        node_run(n);
+    if (link_is_up(l)) {
+        channel_await_frame(&c, n, &h, &body);
+        HOLDS(handshake_proven(&handshake, &self, &h, body) == HANDSHAKE_OK);
+    }
+    HOLDS(link_is_up(l) == ((features & PEER_KNOWS_BASICS) == PEER_KNOWS_BASICS));
     return c;
 }
 

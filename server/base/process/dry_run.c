@@ -119,7 +119,5 @@ bool dry_run(const struct program *p, pid_t node, char *err, size_t err_len)
     argv[words + 1] = id;
     ok = run(p, argv, err, err_len);
     free(argv);
-    /* An older version does not know this option. It comes last, so the older version has accepted the
-     * others. */
-    return ok || strstr(err, "'check-config'") != NULL;
+    return ok;
 }

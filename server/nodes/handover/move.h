@@ -20,11 +20,10 @@
  *
  * 6. If both nodes have the option standby, the donor also *retains* kept items until the recipient's standby
  *    has them (retention.h). The parts in brackets exist only then, and the highest bit of the kind says so.
- * 7. If both nodes have PEER_KNOWS_LOADS, the open loads of a key move with it (herd/moves/). The
- *    second highest bit of the kind asks for them. The third highest one asks for the ages of locks.
+ * 7. The open loads of a key, and the age of a lock, move with it (herd/moves/). A donor of 0.4.0 sends them
+ *    only if the next two bits of the kind are set.
  *
- * A question without keys is sent bare, and none of these rules holds for it. A node of 0.2.0 may also send
- * others in this way, if it has failed to learn the features of this one.
+ * A question without keys is sent bare, and none of these rules holds for it.
  *
  * Numbers are little-endian, and the number in front of each field is its length in bytes:
  *   MOVE   8 process of the recipient   8 floor   8 number   8 bytes of room   1 kind
@@ -33,7 +32,7 @@
  *          answer: 4 milliseconds since it was first written   1 enum move_flags   [4 fence count]
  *          the answer of that kind
  *   A MOVE that only confirms earlier answers: 8 process   8 floor   [8 uncertain]   answer: [4 fence count]
- *   A MOVE that gives up the answer at the floor: 8 process   8 floor   1 zero. Older nodes refuse it
+ *   A MOVE that gives up the answer at the floor: 8 process   8 floor   1 zero. 0.4.0 refuses it
  *   Each key of these answers has one byte: enum taken_what, TAKEN_UNEVICTABLE, TAKEN_NOTED, and the rank in
  *   the upper half.
  *   After TAKEN_WIRE_ITEM, a wire item (wire_item.h) follows.
@@ -143,11 +142,10 @@ struct move_terms {
     uint64_t room;                 /* what it has said, without the items of this answer */
     uint64_t on_the_way;           /* bytes of earlier answers, which it may have counted or not */
     struct cached_reply_load load; /* of this answer */
-    bool may_pin;                 /* the answer is sent, so it may refer to large values instead of copying */
-    size_t pinned;                /* bytes of its large values */
-    bool retains;                 /* both nodes have the option standby, and the next fields are set */
+    bool is_sent;  /* to another node, so it has loads and ages, and may refer to large values */
+    size_t pinned; /* bytes of its large values */
+    bool retains;  /* both nodes have the option standby, and the next fields are set */
     uint64_t process, move, host; /* of the question */
-    bool takes_loads, takes_ages;
 };
 
 /* Writes what the answer says about one key, and takes its item out of the store. `begun` is the length of

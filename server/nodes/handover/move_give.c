@@ -47,7 +47,7 @@ static enum taken_what put_item(struct store_edit *e, const struct node_question
         store_is_unevictable(e->store, item->db, item->key, item->timed) ? q->terms : NULL;
     size_t size = wire_item_size(item);
     enum taken_what what = decide(terms, size, sent + (q->terms != NULL ? q->terms->pinned : 0));
-    bool pins = q->terms != NULL && q->terms->may_pin && e->blob != NULL && !e->packed &&
+    bool pins = q->terms != NULL && q->terms->is_sent && e->blob != NULL && !e->packed &&
                 item->value.len >= PINNED_MIN;
     uint8_t *to;
 
@@ -84,7 +84,7 @@ static void put_loads(struct worker *w, const struct node_question *q, const str
     size_t name_bytes = KEY_NAME_HEAD + key->len;
     uint8_t *to;
 
-    if (q->terms == NULL || !q->terms->takes_loads)
+    if (q->terms == NULL || !q->terms->is_sent)
         return;
     loads_give(w, key, &record);
     if (record.len > 0 && (to = out_room(out, LOADS_HEAD + name_bytes)) != NULL) {
@@ -105,7 +105,7 @@ static bool put_key(struct worker *w, const struct node_question *q, struct stor
 
     if (wire_item_of(e, &wire_item)) {
         wire_item.db = key->db;
-        if (q->terms == NULL || !q->terms->takes_ages)
+        if (q->terms == NULL || !q->terms->is_sent)
             wire_item.age_ms = 0;
         wire_item_age(&wire_item, since(q->began, w->now));
         what = put_item(e, q, &wire_item, out, out->len - begun);
@@ -141,7 +141,7 @@ static bool give_and_drop(struct worker *w, const struct node_question *q, const
     leaves = put_key(w, q, &edit, key, out, begun);
     if (q->terms != NULL && !out->failed && (out->data[mark] & TAKEN_UNEVICTABLE)) {
         q->terms->load.last_copies++;
-        if (q->terms->may_pin)
+        if (q->terms->is_sent)
             aside_frame_add(w->server, &q->terms->load.records, &edit);
     }
     if (leaves && (edit.found || edit.graced))
@@ -288,7 +288,7 @@ struct move_question {
     struct cached_reply_id id;
     uint64_t floor, room, last_uncertain, host;
     uint8_t kind; /* 0: it only confirms earlier answers */
-    bool retains, takes_loads, takes_ages;
+    bool retains;
     struct slice body;
 };
 
@@ -308,8 +308,6 @@ static bool read_question(struct slice body, struct move_question *m)
     m->id.number = number_get(body.data + 16, 8);
     m->room = number_get(body.data + 24, 8);
     m->kind = body.data[MOVE_HEAD - 1] & MOVE_KIND;
-    m->takes_loads = body.data[MOVE_HEAD - 1] & MOVE_KIND_LOADS;
-    m->takes_ages = body.data[MOVE_HEAD - 1] & MOVE_KIND_AGES;
     if ((m->retains = body.data[MOVE_HEAD - 1] & MOVE_KIND_RETAINS)) {
         if (body.len < (head += MOVE_UNCERTAIN + MOVE_HOST))
             return false;
@@ -353,9 +351,7 @@ static void ship(struct worker *w, const struct node_question *q, const struct m
                                .retains = m->retains,
                                .process = m->id.process,
                                .move = m->id.number,
-                               .may_pin = true,
-                               .takes_loads = m->takes_loads,
-                               .takes_ages = m->takes_ages,
+                               .is_sent = true,
                                .host = m->host};
     struct peer_header header = *q->header;
     struct node_question inner = *q;

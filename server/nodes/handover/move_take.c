@@ -453,8 +453,6 @@ static struct call *send_wrapped(struct worker *w, uint16_t member, struct move 
                                  enum move_priority priority, struct call_options *o)
 {
     bool retains = w->server->notes != NULL;
-    bool has_loads = link_knows(links_find(w->links, member), PEER_KNOWS_LOADS);
-    bool has_ages = link_knows(links_find(w->links, member), PEER_KNOWS_GUARDS);
     uint64_t room = move_room(w->server, priority), floor;
     struct call *call;
     uint8_t *to;
@@ -470,10 +468,8 @@ static struct call *send_wrapped(struct worker *w, uint16_t member, struct move 
     call->dated = true;
     LOCKED(&moves_of(w->server)->lock);
     to = number_put(number_put(put_receipt(w->server, m->donor, to, &floor), m->number, 8), room, 8);
-    to = number_put(to,
-                    m->options.kind | (retains ? MOVE_KIND_RETAINS : 0) | (has_loads ? MOVE_KIND_LOADS : 0) |
-                        (has_ages ? MOVE_KIND_AGES : 0),
-                    1);
+    to = number_put(
+        to, m->options.kind | (retains ? MOVE_KIND_RETAINS : 0) | MOVE_KIND_LOADS | MOVE_KIND_AGES, 1);
     if (retains)
         to = number_put(number_put(to, moves_of(w->server)->last_uncertain, MOVE_UNCERTAIN),
                         m->options.kind == PEER_TAKE ? m->donor->boots : m->options.host, MOVE_HOST);

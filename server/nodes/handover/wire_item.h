@@ -13,7 +13,7 @@
  *   flags & LEASED: 8 token   4 length of the lease   4 how long ago it was granted
  *   flags & CAS:    8 cas
  *   flags & CLOCK:  8 the sender's clock, which the expiry times of a hash's fields refer to
- *   flags & AGED:   4 age of a key that may be a lock; only for nodes with PEER_KNOWS_GUARDS
+ *   flags & AGED:   4 age of a key that may be a lock
  *   8 for each tag
  *
  * wire_item_size(), wire_item_put(), wire_item_take() and wire_item_age() do not use the store. */

@@ -42,7 +42,9 @@ static bool queue_part(struct exec *x, const struct request *rq)
 
     if (command == NULL || !command_arity_ok(command->arity, rq->argc) ||
         (!peer_command_is_for_nodes(command, rq) && command->handler != cmd_select)) {
-        reply_error(x, TRANSACTION_FRAME_UNKNOWN " of the transaction, or does not do it for others");
+        reply_error(
+            x, "EXECABORT the node that has the keys does not know a command of the transaction, or does "
+               "not do it for others");
         return false;
     }
     if ((modes & SERVER_ORIGINS) && !origins_may_queue(x, command, rq))

@@ -569,7 +569,7 @@ static bool is_executed(const struct exec *x, const struct entry *e, const struc
            !script_text_is_missing(e->command, (struct slice){out->data + reply, out->len - reply});
 }
 
-/* The bundle of an older node is a round by itself. */
+/* A bundle without marks is a round by itself. */
 static bool is_of_round(const struct peer_header *header)
 {
     return header->kind == PEER_BUNDLE || (header->marks & (PEER_BEGINS_ROUND | PEER_IN_ROUND));

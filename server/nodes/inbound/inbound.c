@@ -193,9 +193,7 @@ struct peer_header inbound_answer_header(const struct worker *w, const struct pe
                                 .id = asked->id,
                                 .time_ms = asked->flags & PEER_BY_CLOCK ? (uint32_t)w->steady.ms : 0,
                                 .epoch = inbound_epoch(w),
-                                .knows =
-                                    (PEER_FEATURES & PEER_KNOWS_IN_ANSWER) |
-                                    (takes_bundles(w) ? PEER_KNOWS_BUNDLES | PEER_KNOWS_TEXT_BUNDLES : 0)};
+                                .knows = takes_bundles(w) ? PEER_KNOWS_BUNDLES : 0};
 }
 
 void inbound_put_status(struct out *out, const struct worker *w, const struct peer_header *asked,

@@ -6,7 +6,7 @@
  * requests were executed at once. A request that has to wait may still be refused in the end, so it does not
  * count as executed.
  *
- * Nodes use this only until they know that this one has round_order.h, and older ones always do.
+ * Nodes use this in place of round_order.h while their link is not working (rule 6 of request/round.h).
  *
  * Client and key are known by one number, the line of the request (inbound_line()). */
 #ifndef CORRAL_PIPELINE_ORDER_H

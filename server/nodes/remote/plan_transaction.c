@@ -240,10 +240,9 @@ static bool has_late_script(struct exec *x, const struct transaction *t)
             continue;
         if (joint == ROUTE_HERE && x->asked != NULL)
             return true; /* perhaps only the asking node knows it */
-        /* A joint node from before this feature would hand the transaction back. */
         if ((x->session->holding & HOLDS_JOINT) ||
             joint_keys_is_late_script(x->server->joint_keys, q->request.argv[1]))
-            return joint >= ROUTE_HERE || link_knows(links_find(x->worker->links, joint), PEER_KNOWS_COUNTS);
+            return true;
     }
     return false;
 }

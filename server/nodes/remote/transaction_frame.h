@@ -8,15 +8,12 @@
  *   everywhere   some requests concern all nodes: gather/everywhere_now.h
  *   gathered     the same, and some of them use no keys
  *
- * An older node takes a word that it does not know for an unknown command, and refuses the transaction. */
+ * A node takes a word that it does not know for an unknown command, and refuses the transaction. */
 #ifndef CORRAL_TRANSACTION_FRAME_H
 #define CORRAL_TRANSACTION_FRAME_H
 
 #include "server/core/command.h"
 #include "server/core/transaction.h"
-
-/* The beginning of that refusal, in all versions. */
-#define TRANSACTION_FRAME_UNKNOWN "EXECABORT the node that has the keys does not know a command"
 
 /* Returns true for a request that concerns the client's session or node, such as CLIENT, INFO or TIME. That
  * node executes it after the others. Only SELECT is also sent along. */

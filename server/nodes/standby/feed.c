@@ -340,10 +340,9 @@ static void hear(struct feed *f, const struct feed_message *m)
         f->unsent = f->first;
     f->is_greeted = f->is_known = true;
     f->is_full = m->body.data[1] != 0;
-    f->features = m->body.len > FEED_STATUS_BYTES ? m->body.data[FEED_STATUS_BYTES] : 0;
     f->lacks = number_get(m->body.data + 2, 8);
-    f->copies = m->body.len >= FEED_LONG_STATUS_BYTES ? number_get(m->body.data + FEED_STATUS_BYTES + 1, 8)
-                                                      : FEED_UNCOUNTED;
+    f->features = m->body.data[10];
+    f->copies = number_get(m->body.data + 11, 8);
     f->waits_ms = f->first != f->unsent || f->unsent_part > 0 || f->is_asked_to_go ? clock_ticks_ms() : 0;
     note_times(f, m);
     count_clock_sample(f);

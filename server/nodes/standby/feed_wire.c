@@ -46,8 +46,6 @@ static void put_flushes(struct out *out, const struct flushes *f)
 
 void manifest_put(struct out *out, const struct manifest *manifest, bool is_second, unsigned features)
 {
-    static const struct node_process nobody;
-    bool knows_flushes = features & FEED_KNOWS_FLUSHES;
     uint8_t *to = number_put(out_room(out, MANIFEST_HEAD), manifest->fence_count, 4);
 
     out_commit(out, number_put(number_put(to, manifest->host, 8), is_second, 1));
@@ -63,12 +61,10 @@ void manifest_put(struct out *out, const struct manifest *manifest, bool is_seco
         to = number_put(out_room(out, MANIFEST_ENTRY_BYTES), g, 2);
         to = number_put(number_put(number_put(to, b->data_epoch.number, 8), b->data_epoch.founder, 8),
                         b->data_epoch.transfers, 4);
-        to = put_holder(number_put(to, b->has_items, 1),
-                        knows_flushes || !flushes_have_any(&manifest->flushes, g) ? &b->source : &nobody);
+        to = put_holder(number_put(to, b->has_items, 1), &b->source);
         out_commit(out, put_holder(to, &b->recipient));
     }
-    if (knows_flushes)
-        put_flushes(out, &manifest->flushes);
+    put_flushes(out, &manifest->flushes);
 }
 
 static struct node_process holder_at(const uint8_t *at)

@@ -15,14 +15,14 @@
  * and the last time that it has read. After a reconnect, the holder resumes after that number.
  *
  *   STATUS     1 enum feed_status   1 whether it wants no more copies   8 copies for which it had no room
- *              [1 enum feed_feature   [8 copies that it has, or FEED_UNCOUNTED]]
+ *              1 enum feed_feature   8 copies that it has, or FEED_UNCOUNTED
  *   MANIFEST   4 fence count   8 host   1 is_second   [2 SCRIPT_HOST_FOLLOWS   8 host]
  *              then for each granule with an entry:
  *              2 granule   8 number   8 founder   4 transfers   1 has_items   28 source   28 recipient
  *              [2 FLUSHES_FOLLOW, then for each flushed database: 1 database   128 a bit for each granule]
  *
- * A standby of 0.2.0 sends no features. Only one with FEED_KNOWS_FLUSHES gets the last part of a MANIFEST,
- * and only one with FEED_KNOWS_SCRIPT_HOSTS the second host. */
+ * Only a standby with FEED_KNOWS_SCRIPT_HOSTS gets the second host. A holder of 0.4.0 sends the flushes only
+ * to one with FEED_KNOWS_FLUSHES. */
 #ifndef CORRAL_FEED_WIRE_H
 #define CORRAL_FEED_WIRE_H
 
@@ -34,7 +34,6 @@
 
 enum feed_kind { FEED_RECORDS = 1, FEED_MANIFEST, FEED_BEAT, FEED_DISMISS, FEED_STATUS };
 
-/* A standby of 0.2.0 does not tell the last two apart. */
 enum feed_start {
     FEED_RESUMES,
     FEED_IS_NEW,
@@ -50,7 +49,7 @@ enum feed_status {
 
 enum feed_feature { FEED_KNOWS_FLUSHES = 1, FEED_KNOWS_SCRIPT_HOSTS = 2 };
 
-enum { FEED_HEAD = 33, FEED_STATUS_BYTES = 10, FEED_LONG_STATUS_BYTES = 19 };
+enum { FEED_HEAD = 33, FEED_STATUS_BYTES = 19 };
 #define FEED_UNCOUNTED UINT64_MAX
 
 struct feed_message {
@@ -68,7 +67,6 @@ struct manifest {
     struct flushes flushes;
 };
 
-/* Without FEED_KNOWS_FLUSHES in `features`, a granule with a flush is written without its source. */
 void manifest_put(struct out *out, const struct manifest *manifest, bool is_second, unsigned features);
 /* Returns false if the bytes are malformed. */
 bool manifest_take(struct slice bytes, struct manifest *manifest);

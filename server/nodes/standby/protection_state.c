@@ -28,16 +28,6 @@ static bool is_recovering(const struct server *server, const struct feed *standb
            journal_committed(server->journal) < s->recovered_group;
 }
 
-/* A standby of 0.2.0 does not continue a pull after a flush. */
-static bool misses_donor(const struct standby *s, const struct feed *standby)
-{
-    for (unsigned g = 0; !(standby->features & FEED_KNOWS_FLUSHES) && g < GRANULES_MAX; g++) {
-        if (flushes_have_any(&s->manifest.flushes, g) && s->manifest.granules[g].source.boots > 0)
-            return true;
-    }
-    return s->stale_sources > 0;
-}
-
 static enum protection_gap stable_gap(struct server *server)
 {
     struct standby *s = server->standby;
@@ -51,9 +41,8 @@ static enum protection_gap stable_gap(struct server *server)
         return GAP_OTHER_NODE;
     if (!s->manifest_counts)
         return GAP_VOTERS;
-    return is_recovering(server, standby_node) || misses_donor(s, standby_node) || s->lacks_retained
-               ? GAP_RECOVERING
-               : GAP_NONE;
+    return is_recovering(server, standby_node) || s->stale_sources > 0 || s->lacks_retained ? GAP_RECOVERING
+                                                                                            : GAP_NONE;
 }
 
 static bool has_manifest_entries(const struct standby *s)

@@ -252,7 +252,7 @@ static void close_feed_conn(struct feed_conn *in)
 static bool put_status(struct feed_conn *in, enum feed_status status)
 {
     const struct replica *replica = in->replica;
-    const size_t bytes = FEED_LONG_STATUS_BYTES;
+    const size_t bytes = FEED_STATUS_BYTES;
     struct feed_message m = {
         FEED_STATUS, replica != NULL ? replica->applied : 0, clock_items().ms, in->read_ms, {NULL, bytes}};
     uint8_t *to;

@@ -153,7 +153,7 @@ static void an_answer_says_what_its_node_accepts(void **state)
     assert_true(peer_header_decode(head, &got));
     assert_int_equal(got.epoch, 7);
     assert_int_equal(got.knows, PEER_KNOWS_BUNDLES);
-    h.knows = 0; /* as written by older nodes */
+    h.knows = 0;
     peer_put_header(head, &h, 1);
     assert_true(peer_header_decode(head, &got));
     assert_int_equal(got.knows, 0);
@@ -207,16 +207,18 @@ static void parts_of_a_transaction_are_cut_off_completely(void **state)
     assert_int_equal(left.len, 5);
 }
 
-static void a_nonce_contains_the_features_of_its_node(void **state)
+static void a_nonce_is_as_version_0_4_0_expects_it(void **state)
 {
-    static const char marks[] = "my clock\x78\x56\x34\x12\xffnew\0\0\0\0lendjn"; /* as 0.2.0 expects them */
-    uint8_t nonce[PEER_NONCE_BYTES] = {1, 2, 3};
+    static const char marks[] = "features\x78\x56\x34\x12\0\0\0\0seal";
+    uint8_t nonce[PEER_NONCE_BYTES] = {0};
 
     (void)state;
+    peer_nonce_ask_features(nonce);
+    peer_nonce_put_seal(nonce);
     peer_nonce_put_clock(nonce, 0x12345678);
     assert_int_equal(peer_nonce_clock(nonce), 0x12345678);
     assert_memory_equal(nonce, marks, sizeof marks);
-    assert_int_equal(PEER_FEATURES & 0x7ff, 0x7e4); /* older nodes test each of these bits */
+    assert_int_equal(PEER_FEATURES & 0xffff, 0xffe4); /* it tests each of these bits */
 }
 
 int main(void)
@@ -230,7 +232,7 @@ int main(void)
         cmocka_unit_test(the_answer_to_a_bundle_has_a_part_for_each_request),
         cmocka_unit_test(the_keys_that_scripts_have_read_are_cut_off_the_end_of_a_reply),
         cmocka_unit_test(parts_of_a_transaction_are_cut_off_completely),
-        cmocka_unit_test(a_nonce_contains_the_features_of_its_node),
+        cmocka_unit_test(a_nonce_is_as_version_0_4_0_expects_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -55,7 +55,7 @@ struct question {
     bool ends_stays;  /* the answer to a BACK has ended the stay of some noted key */
     uint64_t host;    /* for a JOIN with kept keys: see hosting_for() */
     struct clock_sample sent;
-    bool brings_loads; /* the other node has PEER_KNOWS_LOADS */
+    bool brings_loads; /* false if this node answers the question itself */
     bool failed;       /* memory was short */
     size_t len, cap;
     size_t guessed_len; /* the keys in these last bytes of the body are only read ahead */

@@ -108,7 +108,7 @@ uint64_t question_send(struct question *q, struct move_options options)
     options.host = q->host;
     options.bare = q->len == JOINT_PROCESS_BYTES;
     q->settled = store_settled_drops(q->worker->server->store);
-    q->brings_loads = link_knows(links_find(q->worker->links, q->member), PEER_KNOWS_LOADS);
+    q->brings_loads = true;
     clock_sample_now(&q->sent);
     return move_begin(q->worker, q->member, (struct slice){q->body, q->len}, &options);
 }
@@ -147,7 +147,7 @@ void joint_take_loads(struct worker *w, const struct question *q, const struct k
 
     if (move_open_loads(w, trip, &named, &record) && named.hash == key->hash)
         loads_take(w, key, record, written, q->settled);
-    else if (!q->brings_loads) /* an older donor sends no records, and may have just deleted the key */
+    else if (!q->brings_loads) /* without a record, the key may have just been deleted */
         loads_note_delete(w, key, (span){0});
 }
 

@@ -49,7 +49,6 @@ struct ask {
     instant look;      /* when to send it again if the routes stay the same */
     uint64_t tickets;  /* for the part of a multi-get, see near_find_part() */
     struct node_id to; /* only set in a gather or a round */
-    uint32_t link;     /* likewise: links_serial() when it was last sent */
     uint8_t room[128];
 };
 

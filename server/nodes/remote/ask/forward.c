@@ -116,7 +116,7 @@ static void send(struct exec *x, const struct forward *f, const struct entry *e,
     if (a->through && !f->of_one_key)
         o.hops = HOPS_BY_ANOTHER;
     if (f->extras != NULL && f->extras->has_miss)
-        o.flags |= remote_miss_flag(x->worker, &f->extras->miss, f->extras->reads, key_slice(key), node);
+        o.flags |= remote_miss_flag(x->worker, &f->extras->miss, f->extras->reads, key_slice(key));
     if (is_transaction(e))
         o.flags |= remote_misses_flag_queue(x, node);
     else if (command_is_script(e->command))
@@ -422,15 +422,11 @@ static bool must_end_wait_there(const struct exec *x, const struct forward *f, c
            (!is_plain_write || f->ask->call->yields || x->worker->finishing);
 }
 
-/* An older node would take a hint for an ordinary delete. */
-static bool would_lose_guard(const struct exec *x, uint16_t node)
+/* The node of a hint repeats it anyway, so it need not wait here for a link. */
+static bool is_hint_without_link(const struct exec *x, uint16_t node)
 {
-    const struct link *l;
-
-    if (node == ROUTE_NOBODY || !delete_is_hint(delete_guard_of(x)))
-        return false;
-    l = links_to(x->worker->links, node);
-    return !link_is_up(l) || !link_knows(l, PEER_KNOWS_GUARDS);
+    return node != ROUTE_NOBODY && delete_is_hint(delete_guard_of(x)) &&
+           !link_is_up(links_to(x->worker->links, node));
 }
 
 /* Sends the request, perhaps by a detour. If this is impossible now, the request is tried again later.
@@ -448,7 +444,7 @@ static bool send_or_pause(struct exec *x, struct forward *f, const struct entry 
     a->cut_off |= !f->of_one_key && a->end == CALL_NOT_MINE && routes_are_long_unserved(x->worker);
     if (node != ROUTE_NOBODY && x->asked == NULL && !is_transaction(e))
         node = detour_to(x->worker, node, a->tries);
-    if (is_given_up(x, f, e, key, plan->node, &end) || would_lose_guard(x, node))
+    if (is_given_up(x, f, e, key, plan->node, &end) || is_hint_without_link(x, node))
         return false;
     a->through = node != plan->node;
     if (is_over(x, a, plan->node))

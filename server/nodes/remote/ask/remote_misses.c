@@ -7,7 +7,6 @@
 #include "server/nodes/control/routes.h"
 #include "server/nodes/remote/ask/ask.h"
 #include "server/nodes/remote/ask/key_places.h"
-#include "server/nodes/remote/link/link.h"
 #include "server/herd/places.h"
 #include "server/herd/protect.h"
 
@@ -21,12 +20,6 @@ static bool stores(const struct session *s, const struct command *c)
 static bool may_store(const struct session *s, const struct command *c)
 {
     return stores(s, c) || command_is_script(c);
-}
-
-/* Older nodes remember misses for each link, so they do not find those that took another way. */
-static bool files_by_link(struct worker *w, uint16_t member)
-{
-    return member >= ROUTE_HERE || !link_knows(links_find(w->links, member), PEER_KNOWS_LOADS);
 }
 
 bool remote_miss_begin(struct worker *w, struct session *s, const struct asked *asked,
@@ -56,27 +49,17 @@ static bool may_be_older(struct worker *w, const struct miss *miss, struct slice
            since(w->steady, miss->old_at).ms < protect_lost_ms(&w->exec, key);
 }
 
-/* Before the first connection to a node, its version is unknown. */
-static bool needs_other_link(struct worker *w, const struct miss *miss, uint16_t member)
+static bool is_late(struct worker *w, const struct miss *miss, struct slice key)
 {
-    return files_by_link(w, member) && miss->link != links_serial(w->links, member) &&
-           (miss->link != 0 || link_is_up(links_find(w->links, member)));
-}
-
-static bool is_late(struct worker *w, const struct miss *miss, struct slice key, uint16_t member)
-{
-    return (miss->moved != misses_moved(w, key) || needs_other_link(w, miss, member) ||
-            may_be_older(w, miss, key)) &&
+    return (miss->moved != misses_moved(w, key) || may_be_older(w, miss, key)) &&
            is_before(w->steady, after(miss->at, (span){option_live(w->exec.options, lease_max_ms)}));
 }
 
-uint8_t remote_miss_flag(struct worker *w, struct remote_miss *missed, bool reads, struct slice key,
-                         uint16_t member)
+uint8_t remote_miss_flag(struct worker *w, struct remote_miss *missed, bool reads, struct slice key)
 {
     if (!reads)
-        return is_late(w, &missed->miss, key, member) ? PEER_MISSED : 0;
+        return is_late(w, &missed->miss, key) ? PEER_MISSED : 0;
     missed->miss.moved = misses_moved(w, key);
-    missed->miss.link = files_by_link(w, member) ? links_serial(w->links, member) : 0;
     return 0;
 }
 
@@ -121,36 +104,30 @@ void remote_misses_add(struct exec *x, struct slice key, const struct ask *part)
                         .client = places_owner(x),
                         .at = x->steady,
                         .moved = misses_moved(x->worker, key),
-                        .link = part->link,
                         .db = x->db};
 
     if (!protect_on(x) || !protect_has_rule(x, key))
         return;
-    if (holder == r->self && !files_by_link(x->worker, r->holders[0]))
+    if (holder == r->self && r->holders[0] < ROUTE_HERE)
         holder = r->holders[0]; /* the joint node has borrowed the key */
     if (holder == NOBODY || !node_id_equals(&r->view->members[holder].id, &part->to))
         miss.moved--; /* the key has moved to another node since then */
-    else if (!files_by_link(x->worker, holder))
-        miss.link = 0;
     misses_add(x->worker, owner_of(x), &miss);
 }
 
-uint8_t remote_misses_flag(struct exec *x, const struct request *rq, uint32_t first, uint32_t step,
-                           uint16_t member)
+uint8_t remote_misses_flag(struct exec *x, const struct request *rq, uint32_t first, uint32_t step)
 {
     uint8_t flag = 0;
 
     for (uint32_t i = first; i < rq->argc && owner_of(x)->misses != NULL; i += step) {
         const struct miss *miss = find(x, rq->argv[i]);
 
-        if (miss != NULL && is_late(x->worker, miss, rq->argv[i], member))
+        if (miss != NULL && is_late(x->worker, miss, rq->argv[i]))
             flag = PEER_MISSED;
     }
     return flag;
 }
 
-/* At an older node, keys of other holders do not count. Otherwise, nothing could fill them at the joint node.
- */
 uint8_t remote_misses_flag_request(struct exec *x, const struct command *command, const struct request *rq,
                                    uint16_t member)
 {
@@ -161,13 +138,13 @@ uint8_t remote_misses_flag_request(struct exec *x, const struct command *command
     if (owner_of(x)->misses == NULL || !may_store(x->session, command))
         return 0;
     keys = command_keys(command, rq);
-    takes_all = x->session->gather == NULL && !files_by_link(x->worker, member);
+    takes_all = x->session->gather == NULL && member < ROUTE_HERE;
     for (uint32_t k = 0; k < keys_count(keys); k++) {
         struct slice key = rq->argv[keys_word(keys, k)];
         const struct miss *miss = find(x, key);
 
         if (miss != NULL && (takes_all || routes_holder(r, slot_of_key(key)) == member) &&
-            is_late(x->worker, miss, key, member))
+            is_late(x->worker, miss, key))
             return PEER_MISSED;
     }
     return 0;

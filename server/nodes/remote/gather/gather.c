@@ -248,11 +248,8 @@ uint16_t gather_adopt(struct exec *x, struct gather *g, const struct ask *sent, 
         g->over = true;
         return FROM_OPEN;
     }
-    p->link = 0;
-    if (sent->node != ROUTE_HERE) { /* otherwise near copies have answered */
+    if (sent->node != ROUTE_HERE) /* otherwise near copies have answered */
         p->to = sent->to;
-        p->link = sent->link;
-    }
     p->node = sent->node;
     p->version = sent->version;
     p->cut_off = sent->cut_off;
@@ -326,8 +323,7 @@ void gather_ask(struct exec *x, struct ask *p, const struct request *rq, uint8_t
         return;
     p->through = by != to;
     options = options_of(x, p, PEER_REQUEST);
-    p->link = links_serial(x->worker->links, by);
-    options.flags |= flags | (g->stores ? remote_misses_flag(x, rq, g->first_key, g->step, by) : 0);
+    options.flags |= flags | (g->stores ? remote_misses_flag(x, rq, g->first_key, g->step) : 0);
     options.marks |= PEER_PART;
     if (g->is_hasty && !(g->writes && g->failures > 0))
         outage_limit_call(x, p, by, g->writes, g->outage_deadline, &options);

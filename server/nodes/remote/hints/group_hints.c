@@ -243,7 +243,7 @@ static bool read_page(struct node_scan *s, struct slice page)
 
 static void give_up(struct node_scan *s)
 {
-    hints_report_drop(s->all->hints, "a node cannot list the keys of a group, for example during an upgrade");
+    hints_report_drop(s->all->hints, "a node cannot list the keys of a group");
     s->has_ended = true;
 }
 
@@ -306,18 +306,13 @@ static void scan_next_page(struct node_scan *s)
     struct worker *w = s->all->worker;
     const struct routes *r = w->routes.routes;
     uint16_t member = view_find(r->view, &s->node);
-    const struct link *l;
 
     if (!view_lives(r->view, member))
         s->has_ended = s->all->pass.has_moves = true;
     else if (member == r->self)
         scan_here(s);
-    else if (!may_call(s->all) || !link_is_up(l = links_to(w->links, member)))
-        return;
-    else if (link_knows(l, PEER_KNOWS_GUARDS))
+    else if (may_call(s->all) && link_is_up(links_to(w->links, member)))
         ask_for_page(s, member);
-    else
-        give_up(s);
 }
 
 /* ---- passes ---- */

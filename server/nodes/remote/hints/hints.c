@@ -46,7 +46,6 @@ struct hint {
     unsigned failures;
     bool was_late;    /* so the next attempt gets more time */
     bool invalidates; /* it repeats an INVALIDATE, which leaves a stale value */
-    bool is_quiet;    /* its client has not learnt of the failure */
     bool has_digest;
     bool is_filtered; /* in hints->unconfirmed: it has no key, but stands for some that are in the filter */
     bool goes_last;   /* see waits_for_backlog() */
@@ -158,7 +157,6 @@ static void merge(struct hint *into, struct hint *h)
     delete_guard_merge(&into->guard, &h->guard);
     into->invalidates &= h->invalidates;
     into->goes_last |= h->goes_last;
-    into->is_quiet |= h->is_quiet;
     into->has_digest &= h->has_digest && h->digest == into->digest;
     end(h);
 }
@@ -258,10 +256,8 @@ static uint16_t find_relay(struct worker *w, unsigned failures)
 
     for (size_t i = 0; i < r->view->member_count; i++) {
         uint16_t other = (uint16_t)((r->self + failures + i) % r->view->member_count);
-        const struct link *l;
 
-        if (other != r->self && view_lives(r->view, other) && link_is_up(l = links_to(w->links, other)) &&
-            link_knows(l, PEER_KNOWS_GUARDS))
+        if (other != r->self && view_lives(r->view, other) && link_is_up(links_to(w->links, other)))
             return other;
     }
     return ROUTE_NOBODY;
@@ -317,15 +313,6 @@ static bool send(struct hint *h, uint16_t to, bool through)
     return true;
 }
 
-/* A delete whose client has seen no error may take as long as any other request, also without a guard. */
-static bool needs_guard(const struct hint *h)
-{
-    const struct worker *w = h->all->worker;
-
-    return !h->is_quiet ||
-           since(w->now, h->guard.locks_after).ms > option_live(w->exec.options, cluster_forward_timeout);
-}
-
 /* After a freeze, a worker reads its sockets in any order. So a delete can fail with the old serving lease,
  * while an earlier SET waits for the new one. Its hint must neither overtake that SET nor spare its value. */
 static bool waits_for_backlog(struct hint *h)
@@ -371,10 +358,6 @@ static enum attempt attempt(struct hint *h)
         to = detour_to(w, holder, h->failures / 2);
     if (to == ROUTE_NOBODY || !link_is_up(l = links_to(w->links, to)))
         return LATER;
-    if (!link_knows(l, PEER_KNOWS_GUARDS) && needs_guard(h)) {
-        h->failures++;
-        return to == holder ? NEVER : LATER;
-    }
     return has_room(h->all, l, link_is_bad(l) || to != holder) && send(h, to, to != holder) ? SENT : LATER;
 }
 
@@ -400,7 +383,7 @@ void hints_send(struct hints *all)
         if (bin->hints != NULL)
             DL_APPEND(all->filled, bin);
         if (result == NEVER)
-            drop(h, "no node can repeat them safely, for example during an upgrade");
+            drop(h, "no node can repeat them safely");
     }
     DL_CONCAT(blocked, all->filled);
     all->filled = blocked;
@@ -533,7 +516,7 @@ struct failed_delete {
     struct exec *x;
     int db;
     struct failed_write write; /* zeros for a real delete */
-    bool invalidates, is_quiet, is_noted;
+    bool invalidates, is_noted;
 };
 
 static bool is_fill(const struct failed_delete *d, uint8_t db, struct slice name)
@@ -558,7 +541,6 @@ static void note_key(void *arg, struct slice name)
     h->has_digest = d->write.has_digest;
     h->digest = d->write.digest;
     h->invalidates = d->invalidates;
-    h->is_quiet = d->is_quiet;
     h->goes_last = since(d->x->now, h->all->woke).ms < BACKLOG_MS;
     if (attempt(h) != SENT)
         enlist(h);
@@ -635,7 +617,6 @@ static bool note_deletes(struct exec *x, int db, const struct command *c, const 
     if (!keeps_hints(x))
         return false;
     if (request_deletes(c, rq)) {
-        d.is_quiet = (c->flags & CMD_QUIET) && !x->session->binary && memcache_noreply(rq);
         keys_each(x, c, rq, note_key, &d);
     } else if (command_is_script(c)) {
         hooks.script_deletes(x, c, rq, note_key, &d);

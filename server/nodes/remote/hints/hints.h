@@ -7,7 +7,7 @@
  * 2. A hint ends when the node that serves the key has executed it. A failover does not end it, because the
  *    successor may have the old value, too.
  * 3. It spares unevictable items, locks that were taken after the delete arrived, and values that were stored
- *    after it failed (command/delete_guard.h). Older nodes would not, so they get no hints.
+ *    after it failed (command/delete_guard.h).
  * 4. A new hint replaces a waiting one for the same key, but never one that is under way.
  * 5. Each worker keeps at most 16 MB of hints. Further keys go into a filter, and a scan finds them later
  *    (group_hints.h). A stopping node delivers its hints, or saves them for its next start (hints_file.h).

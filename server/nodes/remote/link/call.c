@@ -185,7 +185,7 @@ void calls_answered(struct link *l, const struct peer_header *h, struct slice bo
     if (status == PEER_CLOSING)
         link_end(l);
     if (c == NULL) {
-        /* Older versions may send PEER_LOST twice, so only tests insist on a single answer. */
+        /* A second answer does no harm, so only tests insist on a single one. */
         CHECK(h->id == PEER_NO_CALL || !option_live(l->links->worker->exec.options, self_check));
         return;
     }
@@ -208,7 +208,7 @@ void calls_answered(struct link *l, const struct peer_header *h, struct slice bo
 
 static void ring_at(struct link *l, instant deadline)
 {
-    if (l->state == LINK_CONNECTING || l->state == LINK_GREETING || l->state == LINK_PROBING)
+    if (l->state == LINK_CONNECTING || l->state == LINK_GREETING)
         return; /* the timer belongs to the handshake until the link is up; then the calls are checked */
     if (deadline.ms != 0 && (l->timer.place == 0 || is_before(deadline, l->timer.due)))
         timers_set(&l->links->worker->timers, &l->timer, deadline);

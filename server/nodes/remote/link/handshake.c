@@ -42,7 +42,7 @@ const char *handshake_fault_text(enum handshake_fault fault)
     case HANDSHAKE_OK: return "none";
     case HANDSHAKE_NO_FRAME: return "it speaks something else";
     case HANDSHAKE_VERSION: return "it speaks another version of the protocol";
-    case HANDSHAKE_TOO_OLD: return "it runs a version before 0.2.0: upgrade all nodes to 0.2.0 first";
+    case HANDSHAKE_TOO_OLD: return "it runs a version before 0.4.0: upgrade all nodes to 0.4.0 first";
     case HANDSHAKE_CLUSTER: return "it belongs to another cluster";
     case HANDSHAKE_NODE: return "it is another node than expected";
     case HANDSHAKE_KEY: return "it uses a key that is not in our ring";
@@ -50,8 +50,8 @@ const char *handshake_fault_text(enum handshake_fault fault)
         return "its proof is wrong: it has another key under the same id, or somebody between the nodes "
                "changes what they say";
     case HANDSHAKE_CLEAR:
-        return "it does not seal what it says, and cluster-links is 'sealed' here: it is of an older "
-               "version, or its cluster-links is 'clear'";
+        return "it does not seal what it says, and cluster-links is 'sealed' here: its cluster-links is "
+               "'clear', or it has no cluster-secret-file";
     }
     return "?";
 }
@@ -62,7 +62,7 @@ static void prove(const struct handshake *h, const struct handshake_self *self, 
                   uint8_t proof[PEER_PROOF_BYTES])
 {
     static const char purpose[] = "corral data link 1";
-    uint8_t side = (uint8_t)who;
+    uint8_t side = (uint8_t)who, features[8];
     crypto_generichash_state state;
 
     crypto_generichash_init(&state, key, KEY_BYTES, PEER_PROOF_BYTES);
@@ -73,13 +73,9 @@ static void prove(const struct handshake *h, const struct handshake_self *self, 
     crypto_generichash_update(&state, answerer->bytes, sizeof answerer->bytes);
     crypto_generichash_update(&state, h->asker_nonce, sizeof h->asker_nonce);
     crypto_generichash_update(&state, h->answerer_nonce, sizeof h->answerer_nonce);
-    if (h->features != 0) {
-        uint8_t features[8];
-
-        number_put(features, h->features, sizeof features);
-        crypto_generichash_update(&state, features, sizeof features);
-        crypto_generichash_update(&state, h->salt, sizeof h->salt);
-    }
+    number_put(features, h->features, sizeof features);
+    crypto_generichash_update(&state, features, sizeof features);
+    crypto_generichash_update(&state, h->salt, sizeof h->salt);
     crypto_generichash_final(&state, proof, PEER_PROOF_BYTES);
 }
 
@@ -88,8 +84,7 @@ void handshake_begin(struct handshake *h, const struct handshake_self *self, uin
     struct peer_hello hello = {.version = PEER_VERSION};
 
     randombytes_buf(h->asker_nonce, sizeof h->asker_nonce);
-    if (self->features != 0)
-        peer_nonce_ask_features(h->asker_nonce);
+    peer_nonce_ask_features(h->asker_nonce);
     if (self->may_seal)
         peer_nonce_put_seal(h->asker_nonce);
     memcpy(hello.cluster, self->cluster, sizeof hello.cluster);
@@ -113,6 +108,8 @@ enum handshake_fault handshake_greeted(struct handshake *h, const struct handsha
         return HANDSHAKE_CLUSTER;
     if (memcmp(hello.node, self->id.bytes, sizeof hello.node) == 0)
         return HANDSHAKE_NODE;
+    if (!peer_nonce_asks_features(hello.nonce))
+        return HANDSHAKE_TOO_OLD;
     h->seals = self->may_seal && peer_nonce_seals(hello.nonce);
     if (self->must_seal && !h->seals)
         return HANDSHAKE_CLEAR;
@@ -122,7 +119,7 @@ enum handshake_fault handshake_greeted(struct handshake *h, const struct handsha
     peer_nonce_put_clock(h->answerer_nonce, (uint32_t)self->steady.ms);
     if (h->seals)
         peer_nonce_put_seal(h->answerer_nonce);
-    challenge.features = h->features = peer_nonce_asks_features(hello.nonce) ? self->features : 0;
+    challenge.features = h->features = self->features;
     randombytes_buf(h->salt, sizeof h->salt);
     memcpy(challenge.salt, h->salt, sizeof challenge.salt);
     memcpy(challenge.node, self->id.bytes, sizeof challenge.node);
@@ -164,6 +161,8 @@ enum handshake_fault handshake_challenged(struct handshake *h, const struct hand
     sodium_memzero(key, sizeof key);
     if (sodium_memcmp(expected, challenge.proof, sizeof expected) != 0)
         return HANDSHAKE_PROOF;
+    if ((h->features & PEER_KNOWS_BASICS) != PEER_KNOWS_BASICS)
+        return HANDSHAKE_TOO_OLD;
     if (self->must_seal && !h->seals)
         return HANDSHAKE_CLEAR;
     h->key = proof.key;

@@ -13,11 +13,7 @@
  * cluster, both ids, both nonces, the features and the salt. So each node shows that it has the key. An
  * attacker can neither replay recorded proofs nor send a proof back to the node that made it. The answerer
  * chooses the key, and the asker must have this key in its keyring. So keys can be changed while the cluster
- * runs (cluster/keyring.h).
- *
- * Nodes of 0.2.0 send no features and no salt. An attacker could change a HELLO or a CHALLENGE on its way, so
- * that each node takes the other for such a node. But the proofs cover the nonces, so the handshake then
- * fails. */
+ * runs (cluster/keyring.h). */
 #ifndef CORRAL_HANDSHAKE_H
 #define CORRAL_HANDSHAKE_H
 
@@ -32,7 +28,7 @@ struct handshake_self {
     struct node_id id;
     struct secrets *secrets;
     instant steady;    /* the time of its steady clock; the answerer sends it, see peer_clock.h */
-    uint64_t features; /* enum peer_knows. 0: it behaves like a node of 0.2.0, for tests */
+    uint64_t features; /* enum peer_knows */
     bool may_seal;     /* encrypt the link if the other node supports it */
     bool must_seal;    /* refuse the link if the other node does not encrypt */
 };
@@ -60,7 +56,7 @@ struct handshake {
     struct node_id other; /* for the asker: the node that it expects */
     uint32_t key;         /* the key that the other node used for its proof */
     uint8_t asker_nonce[PEER_NONCE_BYTES], answerer_nonce[PEER_NONCE_BYTES];
-    uint64_t features; /* of the answerer; 0: one of the nodes is too old to exchange them */
+    uint64_t features; /* of the answerer */
     uint8_t salt[PEER_SALT_BYTES];
     bool seals;                     /* the data after the CHALLENGE is encrypted */
     uint8_t seal[PEER_PROOF_BYTES]; /* the key for that; the user of the key must wipe it */

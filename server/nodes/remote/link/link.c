@@ -50,8 +50,6 @@ void link_take_down(struct link *l)
 
     l->links->gone -= l->gone;
     l->gone = false;
-    if (l->state == LINK_UP && !l->ends)
-        l->serial = ++l->links->serial;
     tracked_lost(l);
 
     tls_free(&l->seal);
@@ -116,7 +114,6 @@ void link_end(struct link *l)
     if (l->ends || l->state != LINK_UP)
         return;
     l->ends = true;
-    l->serial = ++l->links->serial;
     l->ends_at = l->out_base + l->out.len;
     l->ends_by = after(l->links->worker->steady, (span){LINK_ENDING_MS / 2});
     l->links->ending++;
@@ -199,8 +196,6 @@ static bool take_frame(struct link *l, const struct peer_header *h, struct slice
     if (l->state == LINK_GREETING)
         return link_on_challenge(l, h, body);
     if (h->kind == PEER_ANSWER) {
-        if (l->state == LINK_PROBING && !link_on_probe_answer(l, h))
-            return false;
         calls_answered(l, h, body, blob);
         return true;
     }

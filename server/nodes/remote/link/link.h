@@ -45,7 +45,6 @@ enum link_state {
     LINK_CONNECTING, /* TCP connects */
     LINK_GREETING,   /* HELLO was sent */
     LINK_SEALING,    /* the other node has proven its identity, and the TLS handshake is under way */
-    LINK_PROBING,    /* the other node is too old to send its features, so it has to answer a probe */
     LINK_UP
 };
 
@@ -108,7 +107,6 @@ struct link {
     void *hand_over_arg;
     bool met;          /* the link was up once */
     bool is_too_old;   /* the other node was refused for its version, and the log says so */
-    uint32_t serial;   /* see links_serial() */
     uint64_t knows;    /* enum peer_knows; complete as soon as the link is up */
     struct out out;    /* frames to send, without those of the handshake */
     uint64_t out_base; /* position of the first byte of `out` in all bytes that were ever queued */
@@ -210,7 +208,6 @@ struct links {
     uint32_t calls;     /* number of unfinished calls */
     struct call *ended; /* calls that ended without a frame: `done` is called in the next turn */
     uint32_t ended_len;
-    uint32_t serial; /* the last serial that was given to a link */
     uint32_t ending; /* number of links with `ends` */
     uint32_t gone;   /* number of links with `gone` */
     uint64_t keys;   /* value of link_demands() at the last check */
@@ -278,10 +275,6 @@ int64_t links_unreachable_ms(struct links *links, uint16_t member);
 
 /* Returns link_works() of the link to that member, and false if there is no link. */
 bool links_work(struct links *links, uint16_t member);
-
-/* Returns a number for the connection that will carry the next frame to that member. What the other node
- * remembers about this node's clients belongs to one connection. */
-uint32_t links_serial(struct links *links, uint16_t member);
 
 /* For tests: aborts if the states of links and calls contradict each other. */
 void links_check(const struct links *links);

@@ -14,6 +14,11 @@ enum { GREETING_MS = 1000 /* for the whole handshake, unless the other node is b
 
 static void refuse(struct link *l, enum handshake_fault fault)
 {
+    /* link_lost names only the first of several failures, which may have had another reason. */
+    if (fault == HANDSHAKE_TOO_OLD && !l->is_too_old)
+        log_event(LOG_LEVEL_WARNING, "link_refused", "addr=%s reason=\"%s\"", l->endpoint,
+                  handshake_fault_text(fault));
+    l->is_too_old |= fault == HANDSHAKE_TOO_OLD;
     counter_add(l->links->worker->exec.counters, link_handshakes_failed, 1);
     link_fail(l, handshake_fault_text(fault));
 }
@@ -146,29 +151,17 @@ static void on_up(struct link *l)
     calls_connected(l, CALL_ANSWERED);
 }
 
-/* Sends the last frame of the handshake. A node of 0.2.0 differs from an older one only in its answers. So it
- * also gets an empty BATCH, which it refuses without harm, even during CLIENT PAUSE. Returns false if the
- * link has ended. */
+/* Sends the last frame of the handshake. Returns false if the link has ended. */
 static bool send_proof(struct link *l)
 {
-    bool probes = l->handshake.features == 0 && l->hand_over == NULL;
-    uint8_t *end = l->proof + l->proof_len;
-
-    _Static_assert(2 * PEER_HEADER + PEER_PROOF_BODY_BYTES <= sizeof l->proof, "the probe fits");
-    if (probes)
-        end = peer_put_header(end, &(struct peer_header){.kind = PEER_BATCH, .id = PEER_NO_CALL}, 0);
-    if (!send_greeting(l, l->proof, end)) {
+    if (!send_greeting(l, l->proof, l->proof + l->proof_len)) {
         link_fail(l, strerror(errno));
         return false;
     }
-    if (probes) {
-        l->state = LINK_PROBING;
-        link_listen_to(l, LOOP_READ);
-    } else if (l->hand_over != NULL) {
+    if (l->hand_over != NULL)
         hand_over(l);
-    } else {
+    else
         on_up(l);
-    }
     return true;
 }
 
@@ -218,22 +211,6 @@ bool link_on_challenge(struct link *l, const struct peer_header *h, struct slice
     (void)peer_clock_answered(&l->clock, shows, l->greeted, w->steady);
     l->knows = l->handshake.features;
     return l->handshake.seals ? seal(l) : send_proof(l);
-}
-
-bool link_on_probe_answer(struct link *l, const struct peer_header *h)
-{
-    if ((PEER_KNOWS_BASICS & PEER_KNOWS_IN_ANSWER & ~h->knows) == 0) {
-        l->knows = h->knows;
-        on_up(l);
-        return true;
-    }
-    /* link_lost names only the first of several failures, which may have had another reason. */
-    if (!l->is_too_old)
-        log_event(LOG_LEVEL_WARNING, "link_refused", "addr=%s reason=\"%s\"", l->endpoint,
-                  handshake_fault_text(HANDSHAKE_TOO_OLD));
-    l->is_too_old = true;
-    refuse(l, HANDSHAKE_TOO_OLD);
-    return false;
 }
 
 uint64_t link_demands(const struct server *server)

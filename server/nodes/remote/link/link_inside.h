@@ -33,8 +33,6 @@ void link_on_connected(struct link *l);
 bool link_on_challenge(struct link *l, const struct peer_header *h, struct slice body);
 /* Continues the TLS handshake. Returns false if the link has ended. */
 bool link_continue_seal(struct link *l);
-/* Handles the answer to the probe of send_proof(). Returns false if the link has ended. */
-bool link_on_probe_answer(struct link *l, const struct peer_header *h);
 
 /* ---- link.c ---- */
 

@@ -34,7 +34,6 @@ static struct link *find_or_make(struct links *links, const struct node_id *node
     l->node = *node;
     l->links = links;
     l->fd = -1;
-    l->serial = ++links->serial;
     HASH_ADD(hh, links->by_node, node, sizeof l->node, l);
     if (l->hh.tbl != NULL)
         return l;
@@ -69,13 +68,6 @@ struct link *links_make(struct links *links, uint16_t member)
     if (l->state == LINK_DOWN && !is_before(links->worker->steady, l->retry_at))
         link_connect(l, m);
     return l;
-}
-
-uint32_t links_serial(struct links *links, uint16_t member)
-{
-    const struct link *l = links_to(links, member);
-
-    return l != NULL ? l->serial : 0;
 }
 
 struct link *links_find(struct links *links, uint16_t member)

@@ -66,7 +66,7 @@ static bool begin_call(struct sending *s)
         s->on_success = COUNTS_POSTPONED;
         return l != NULL && call_connect(w, member, &o) != NULL;
     }
-    is_sent = link_takes(l, PEER_COUNTS) && peer_counts_put(w->server->peer_counts, &s->call, &message) &&
+    is_sent = peer_counts_put(w->server->peer_counts, &s->call, &message) &&
               call_message(w, member, (struct slice){message.data, message.len}, &o) != NULL;
     out_free(&message);
     return is_sent;

@@ -269,7 +269,7 @@ void rule_news_tell(struct exec *x)
     struct call_options o = {.kind = PEER_RULES, .max_wait_ms = MAX_WAIT_MS};
     struct out rules = {0};
 
-    if (r == NULL || x->asked != NULL) /* an older node tells the others itself */
+    if (r == NULL)
         return;
     (void)key_rules_put(x->server, &rules);
     for (uint16_t i = 0; i < r->view->member_count && !rules.failed; i++) {

@@ -3,10 +3,7 @@
  *
  * Worker 0 sends the rules to each process that it sees for the first time, and to all whenever they have
  * changed. It repeats this until the other node has answered with its own. So nothing is sent while nothing
- * changes.
- *
- * Nodes of 0.2.0 and 0.3.0 pass a client's CONFIG SET on as a request if they have only just met this node.
- */
+ * changes. */
 #ifndef CORRAL_RULE_NEWS_H
 #define CORRAL_RULE_NEWS_H
 

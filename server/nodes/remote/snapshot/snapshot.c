@@ -287,7 +287,7 @@ static enum outcome read_shares(struct exec *x, struct gather *g, struct snapsho
     if (gather_waits_in_multi(x, g, open) || gather_is_too_long(x, g))
         return WAITS_OR_ANSWERED;
     error = gather_error(g);
-    if (slice_begins_with(error, slice_of("-" TRANSACTION_FRAME_UNKNOWN)) || (open && needs_detour(x)))
+    if (open && needs_detour(x))
         return GIVES_UP;
     if (error.len == 0 && !open)
         return choose_moment(x, g, s);

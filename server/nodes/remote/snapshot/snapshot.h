@@ -18,7 +18,7 @@
  * (3) After a conflict, READ locks the keys until CHECK (near/read_locks.h). At first it locks only those
  *     that have changed lately. A key whose writers wait is not among them, so its locks run out.
  * (4) A node that lacks some keys of its share executes nothing, and says where they are.
- * (5) After too many attempts, or if a node runs an older version, the joint node executes the transaction.
+ * (5) After too many attempts, the joint node executes the transaction.
  *
  * tests/system/forms/snapshot_model.py searches these steps. */
 #ifndef CORRAL_SNAPSHOT_H

@@ -210,24 +210,11 @@ static void a_node_that_returns_never_names_another_master(void **state)
     }
 }
 
-static void beside_an_old_version_the_lowest_id_is_the_master(void **state)
-{
-    (void)state;
-    begin(1);
-    world[0].runs = false;
-    assert_int_not_equal(settle(), 0);
-    start(0);
-    assert_int_not_equal(settle(), 0);
-    entry_of(2, 3)->is_old = true;
-    assert_int_equal(master_of(2), 0);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(after_any_faults_all_name_the_same_living_master),
         cmocka_unit_test(a_node_that_returns_never_names_another_master),
-        cmocka_unit_test(beside_an_old_version_the_lowest_id_is_the_master),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

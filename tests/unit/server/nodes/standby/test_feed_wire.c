@@ -98,7 +98,7 @@ static void a_manifest_with_numbers_that_are_too_large_is_refused(void **state)
     }
 }
 
-static void a_standby_gets_the_flushes_or_no_source(void **state)
+static void a_standby_gets_the_flushes(void **state)
 {
     (void)state;
     sent.granules[5] = sent.granules[LAST] =
@@ -110,12 +110,6 @@ static void a_standby_gets_the_flushes_or_no_source(void **state)
     assert_true(takes(out.len));
     assert_memory_equal(&got.flushes, &sent.flushes, sizeof got.flushes);
     assert_int_equal(got.granules[LAST].source.boots, 7);
-
-    out_free(&out);
-    manifest_put(&out, &sent, false, 0);
-    assert_int_equal(out.len, MANIFEST_HEAD + 2 * MANIFEST_ENTRY); /* the format of 0.2.0 */
-    assert_true(takes(out.len));
-    assert_true(got.granules[5].source.boots == 7 && got.granules[LAST].source.boots == 0);
 }
 
 static void put_message(struct out *to, uint64_t number, struct slice body)
@@ -155,7 +149,7 @@ int main(void)
         cmocka_unit_test_teardown(only_a_standby_that_knows_them_gets_a_host_for_scripts, clear),
         cmocka_unit_test_teardown(a_manifest_that_is_cut_is_refused, clear),
         cmocka_unit_test_teardown(a_manifest_with_numbers_that_are_too_large_is_refused, clear),
-        cmocka_unit_test_teardown(a_standby_gets_the_flushes_or_no_source, clear),
+        cmocka_unit_test_teardown(a_standby_gets_the_flushes, clear),
         cmocka_unit_test_teardown(only_whole_messages_are_cut, clear),
     };
 

@@ -163,7 +163,7 @@ static void any_changed_bit_is_noticed(void **state)
     (void)state;
     say_hello(&a, &b, &f[0]);
     assert_int_equal(greet(&b, &f[0], &f[1]), HANDSHAKE_OK);
-    for (size_t i = PEER_HEADER; i < PEER_HEADER + PEER_LONG_CHALLENGE_BYTES; i++) {
+    for (size_t i = PEER_HEADER; i < PEER_HEADER + PEER_CHALLENGE_BYTES; i++) {
         f[1].bytes[i] ^= 4;
         assert_int_not_equal(challenge(&a, &f[1], &f[2]), HANDSHAKE_OK);
         f[1].bytes[i] ^= 4;
@@ -262,6 +262,7 @@ static void take_out_the_seal(struct frame *hello)
 
     assert_true(peer_nonce_seals(nonce));
     memset(nonce, 'x', PEER_NONCE_BYTES);
+    peer_nonce_ask_features(nonce);
 }
 
 static void an_attacker_cannot_turn_encryption_off(void **state)
@@ -275,33 +276,21 @@ static void an_attacker_cannot_turn_encryption_off(void **state)
     secrets_free(&b.self.secrets);
 }
 
-static void features_are_exchanged_only_between_new_nodes(void **state)
+static void take_out_all_marks(struct frame *hello)
 {
-    (void)state;
-    for (unsigned old = 0; old < 4; old++) {
-        struct side a = side_of('a', "ours"), b = side_of('b', "ours");
-
-        a.self.features *= !(old & 1);
-        b.self.features *= !(old & 2);
-        assert_int_equal(shake(&a, &b, NULL), HANDSHAKE_OK);
-        assert_int_equal(a.handshake.features, old == 0 ? b.self.features : 0);
-        secrets_free(&a.self.secrets);
-        secrets_free(&b.self.secrets);
-    }
+    memset(hello->bytes + PEER_HEADER + PEER_HELLO_BYTES - PEER_NONCE_BYTES, 'x', PEER_NONCE_BYTES);
 }
 
-static void an_attacker_cannot_remove_the_features_and_the_salt(void **state)
+static void features_are_exchanged_and_old_nodes_are_refused(void **state)
 {
     struct side a = side_of('a', "ours"), b = side_of('b', "ours");
-    struct frame f[3];
 
     (void)state;
     assert_int_equal(shake(&a, &b, NULL), HANDSHAKE_OK);
-    say_hello(&a, &b, &f[0]);
-    assert_int_equal(greet(&b, &f[0], &f[1]), HANDSHAKE_OK);
-    assert_memory_not_equal(a.handshake.salt, b.handshake.salt, PEER_SALT_BYTES); /* it is new each time */
-    f[1].body.len = PEER_CHALLENGE_BYTES;
-    assert_int_equal(challenge(&a, &f[1], &f[2]), HANDSHAKE_PROOF);
+    assert_int_equal(a.handshake.features, b.self.features);
+    assert_int_equal(shake(&a, &b, take_out_all_marks), HANDSHAKE_TOO_OLD);
+    b.self.features = PEER_KNOWS_BASICS & ~0x8000;
+    assert_int_equal(shake(&a, &b, NULL), HANDSHAKE_TOO_OLD);
     secrets_free(&a.self.secrets);
     secrets_free(&b.self.secrets);
 }
@@ -334,8 +323,7 @@ int main(void)
         cmocka_unit_test(both_nodes_encrypt_with_the_same_key_or_not_at_all),
         cmocka_unit_test(a_node_that_must_encrypt_refuses_others),
         cmocka_unit_test(an_attacker_cannot_turn_encryption_off),
-        cmocka_unit_test(features_are_exchanged_only_between_new_nodes),
-        cmocka_unit_test(an_attacker_cannot_remove_the_features_and_the_salt),
+        cmocka_unit_test(features_are_exchanged_and_old_nodes_are_refused),
         cmocka_unit_test(messages_in_a_wrong_order_are_refused),
     };
 
