@@ -14,7 +14,7 @@
  * reach most of the nodes that it knows, it only adds 1. So when the two sides of a partition meet again,
  * the entries of the larger side win.
  * (5) The highest bits of a version are the *loss count*. It rises when a holder with a lease has to go on
- * without the granule's kept keys. Nodes of older releases never raise it, but pass it on. */
+ * without the granule's kept keys. */
 #ifndef CORRAL_HOLDERS_H
 #define CORRAL_HOLDERS_H
 

@@ -173,7 +173,7 @@ static void count_bad_disks(const struct cluster *c, struct cluster_voters *out)
     }
 }
 
-/* The first record has a time limit here, because a node of an old version or a bad disk can prevent it. */
+/* The first record has a time limit here, because a bad disk can prevent it. */
 static bool voters_change(const struct cluster *c)
 {
     enum { FIRST_RECORD_LEASES = 3 };

@@ -179,7 +179,7 @@ void cmd_spublish(struct exec *x, struct request *rq)
 /* ---- PUBSUB: counts the subscribers of all nodes, because a message reaches all of them ---- */
 
 /* A script or transaction uses the replicated counts, because it cannot wait for other nodes. Returns NULL
- * for other requests. These ask each node, and so include nodes of older versions. */
+ * for other requests. These ask each node. */
 static struct peer_counts *replicated_counts(const struct exec *x)
 {
     return x->alone ? visible_peer_counts(x) : NULL;

@@ -20,7 +20,7 @@ struct server;
     X(NO_STANDBY, "no-heir", "no other node can keep a replica")                                             \
     X(NO_ROOM, "no-room", "the standby has no memory for a replica")                                         \
     X(COPYING, "copying", "the standby is still receiving the keys")                                         \
-    X(OTHER_NODE, "other-node", "another node has an older version, or runs without standby")                \
+    X(OTHER_NODE, "other-node", "another node runs without standby")                                         \
     X(VOTERS, "voters", "too few other voters would confirm the replica")                                    \
     X(RECOVERING, "recovering", "the node is taking over keys after a failure")
 

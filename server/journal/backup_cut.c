@@ -61,8 +61,6 @@ struct backup_cut backup_cut_take(struct server *server, struct journal_reader *
                              .changes = journal_progress(reader).groups + begun};
     struct store_stats stats;
 
-    if (server->control == NULL && !server->options.appendonly)
-        cut.flags |= CUT_VOLATILE;
     cut.last_loss_us = last_loss_settle(&server->last_loss, (uint64_t)clock_now_us());
     name_node(&server->options, cut.node);
     store_stats(server->store, &stats);

@@ -26,7 +26,7 @@ enum backup_cut_flags {
     CUT_LEFTOVERS = 8,     /* it may have old items of keys that other nodes serve */
     CUT_RULES_CHANGE = 16, /* the option keep has just changed */
     CUT_SPLITS = 32,       /* a transaction that is split over several nodes is under way */
-    CUT_VOLATILE = 64,     /* for the `corral` of 0.3.0: it has neither a cluster nor appendonly */
+    /* 64 is set in some files of 0.4.0, and means nothing */
 };
 
 enum { BACKUP_NODE_MAX = 96 };

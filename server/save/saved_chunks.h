@@ -1,8 +1,7 @@
-/* saved_chunks.h - reads the chunks of a save-file (saved.h), for the node and for `corral journal`. */
+/* saved_chunks.h - reads the chunks of a save-file (saved.h). */
 #ifndef CORRAL_SAVED_CHUNKS_H
 #define CORRAL_SAVED_CHUNKS_H
 
-#include <stdio.h>
 #include <sys/stat.h>
 
 #include "server/save/saved.h"
@@ -26,8 +25,5 @@ struct saved_fetcher {
 bool saved_fetch(struct saved_fetcher *fetcher, int fd, const struct saved_chunk *chunk, uint64_t at,
                  struct slice *bytes);
 void saved_fetcher_free(struct saved_fetcher *fetcher);
-
-/* Writes a copy without compression, which version 0.2.0 can read. Returns NULL, or why it has failed. */
-const char *saved_decompress(int fd, FILE *to);
 
 #endif

@@ -450,7 +450,6 @@ static void end(struct writing *w, const char *beside, const char *path)
 {
     struct summary_chunk summary = {
         {XXH3_64bits(&w->summary, sizeof w->summary), sizeof w->summary, 0, SAVED_SUMMARY}, w->summary};
-    char spare[SAVED_NAME_MAX];
 
     memcpy(w->head.magic, SAVED_MAGIC, SAVED_MAGIC_OURS);
     w->head.magic[SAVED_MAGIC_OURS] = saved_version(w->kept != NULL, w->compressor != NULL);
@@ -468,9 +467,6 @@ static void end(struct writing *w, const char *beside, const char *path)
         unlink(beside);
         return;
     }
-    saved_name(w->server, SAVED_SPARE, spare);
-    if (w->compressor != NULL && w->summary.kept > 0)
-        (void)!link(path, spare);
     if (!file_sync_folder(path))
         w->why_not_synced = strerror(errno);
 }

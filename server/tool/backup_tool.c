@@ -96,9 +96,6 @@ static redisReply *receive(struct backing *b, struct source *s, int type)
     s->awaited--;
     if (redisGetReply(s->node.link, (void **)&reply) != REDIS_OK)
         fail(b, "the node %s does not answer any more: %s", name, s->node.link->errstr);
-    else if (reply->type == REDIS_REPLY_ERROR && strncmp(reply->str, "ERR unknown ", 12) == 0)
-        fail(b, "the node %s is of an older version, or no Corral; upgrade it, or send SAVE to each node",
-             name);
     else if (reply->type == REDIS_REPLY_ERROR)
         fail(b, "the node %s says: %s", name, LOG_STRING(reply->str));
     else if (reply->type != type)

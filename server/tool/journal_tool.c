@@ -5,15 +5,12 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "server/base/disk/frame_file.h"
-#include "server/base/disk/set_aside.h"
 #include "server/base/escape.h"
 #include "server/base/process/file_beside.h"
 #include "server/base/process/pidfile.h"
-#include "server/save/saved_chunks.h"
 
 /* Returns the exit code. */
 static int complain(const char *path, const char *why)
@@ -110,94 +107,10 @@ static int cut(const char *path, int fd)
     return 0;
 }
 
-/* ---- decompressing ---- */
-
-/* The node compares the time of its journal with that of its save-file. */
-static bool copy_owner_and_time(int from, int to)
-{
-    struct stat file;
-
-    return fstat(from, &file) == 0 &&
-           (file.st_uid == geteuid() || fchown(to, file.st_uid, file.st_gid) == 0) &&
-           fchmod(to, file.st_mode & 0777) == 0 &&
-           futimens(to, (struct timespec[]){file.st_atim, file.st_mtim}) == 0;
-}
-
-/* These return NULL, or why they have failed. */
-static const char *copy_frames(struct frame_reader *r, struct frame_writer *w, const char *path)
-{
-    enum frame_file_status status;
-    struct file_frame frame;
-
-    if (!frame_writer_create(w, path, r->use))
-        return strerror(errno);
-    w->compresses = false;
-    while ((status = frame_reader_next(r, &frame)) == FRAME_FILE_OK) {
-        struct iovec part = {(void *)(uintptr_t)frame.bytes.data, frame.bytes.len};
-
-        if (!frame_writer_append(w, frame.kind, &part, 1))
-            return strerror(errno);
-    }
-    if (status != FRAME_FILE_END && status != FRAME_FILE_TORN)
-        return frame_file_status_text(status);
-    /* Publishing writes the head, which changes the time again. */
-    return copy_owner_and_time(r->fd, w->fd) && frame_writer_publish(w, path) &&
-                   copy_owner_and_time(r->fd, w->fd)
-               ? NULL
-               : strerror(errno);
-}
-
-static const char *decompress_frames(const char *path, int fd)
-{
-    struct frame_writer w = {.fd = -1};
-    struct frame_reader r;
-    enum frame_file_status status = frame_reader_open(&r, fd);
-    const char *why = status == FRAME_FILE_OK ? copy_frames(&r, &w, path) : frame_file_status_text(status);
-
-    frame_writer_close(&w);
-    frame_reader_free(&r);
-    return why;
-}
-
-static const char *decompress_items(const char *path, int fd)
-{
-    char beside[PATH_MAX], spare[SAVED_NAME_MAX];
-    FILE *to = file_beside_open(path, fd, beside);
-    const char *why;
-    bool has_spare;
-
-    if (to == NULL)
-        return strerror(errno);
-    snprintf(spare, sizeof spare, "%s" SAVED_SPARE, path);
-    has_spare = file_is_same(path, spare);
-    if ((why = saved_decompress(fd, to)) == NULL && (fflush(to) != 0 || fsync(fileno(to)) != 0))
-        why = strerror(errno);
-    if ((fclose(to) != 0 || (why == NULL && !file_beside_take(path, beside))) && why == NULL)
-        why = strerror(errno);
-    if (why != NULL)
-        unlink(beside);
-    else if (has_spare)
-        unlink(spare);
-    return why;
-}
-
-static int decompress(const char *path, int fd)
-{
-    struct saved_head head;
-    struct stat file;
-    const char *why =
-        saved_read_head(fd, &head, &file) ? decompress_items(path, fd) : decompress_frames(path, fd);
-
-    if (why != NULL)
-        return complain(path, why);
-    printf("%s is not compressed now\n", LOG_STRING(path));
-    return 0;
-}
-
 /* ---- the command ---- */
 
 /* What a crashed node has left in the lock file says that its save-file is outdated, so it stays. */
-static int change_with_lock(const char *path, int fd, int (*change)(const char *path, int fd))
+static int cut_with_lock(const char *path, int fd)
 {
     char lock_path[PATH_MAX + 8], text[PIDFILE_TEXT];
     struct pidfile lock;
@@ -208,7 +121,7 @@ static int change_with_lock(const char *path, int fd, int (*change)(const char *
     if ((taken = pidfile_try(&lock, lock_path, text)) != PIDFILE_OURS)
         return taken == PIDFILE_THEIRS ? complain(path, "a running node uses it")
                                        : complain(lock_path, strerror(errno));
-    code = change(path, fd);
+    code = cut(path, fd);
     if (text[0] == '\0') {
         pidfile_remove(&lock);
     } else {
@@ -225,15 +138,13 @@ int do_journal(struct node *node, const struct args *args)
     int fd, code;
 
     (void)node;
-    if (!cuts && !checks && strcmp(args->words[0], "decompress") != 0) {
-        fprintf(stderr, "corral: journal knows 'check', 'cut' and 'decompress', not '%s'\n",
-                LOG_STRING(args->words[0]));
+    if (!cuts && !checks) {
+        fprintf(stderr, "corral: journal knows 'check' and 'cut', not '%s'\n", LOG_STRING(args->words[0]));
         return 1;
     }
     if ((fd = open(args->words[1], (cuts ? O_RDWR : O_RDONLY) | O_CLOEXEC | O_NONBLOCK)) < 0)
         return complain(args->words[1], strerror(errno));
-    code = checks ? describe(args->words[1], &r, read_all(&r, fd))
-                  : change_with_lock(args->words[1], fd, cuts ? cut : decompress);
+    code = checks ? describe(args->words[1], &r, read_all(&r, fd)) : cut_with_lock(args->words[1], fd);
     close(fd);
     return code;
 }

@@ -115,6 +115,27 @@ static bool others_are_vouched(const struct listed_members *members, const struc
     return all;
 }
 
+/* Gossip would admit an upgraded node beside one that is too old for its links, and keys would be
+ * unreachable. */
+static bool are_all_supported(const struct listed_members *members, const char *password)
+{
+    bool all = true;
+
+    for (const struct listed_member *m = members->all; m < members->all + members->len; m++) {
+        redisReply *info = strstr(m->flags, "fail") == NULL ? try_info(m, password) : NULL;
+        char version[VALUE_MAX];
+
+        if (info == NULL)
+            continue;
+        field(info, "corral_version", version);
+        if (strverscmp(version, "0.4.0") < 0)
+            all = complain(m, "runs a version before 0.4.0, so no node is restarted. Upgrade all nodes to "
+                              "0.4.0 first, with the programs of that version");
+        freeReplyObject(info);
+    }
+    return all;
+}
+
 /* Waits until the cluster can continue without this node. */
 static bool look(const struct listed_members *members, const struct listed_member *m, const char *password,
                  struct before *b, long timeout_s)
@@ -182,7 +203,7 @@ static bool cannot_save(const struct listed_member *m, const redisReply *reply)
     return true;
 }
 
-/* Older versions do not know SHUTDOWN RESTART, and some nodes need the rights of root to start. */
+/* Some nodes cannot restart themselves, because they need the rights of root to start. */
 enum answer { RESTARTS, REFUSED, CANNOT };
 
 /* Asks the node to restart itself, and waits until it has stopped. */
@@ -301,21 +322,13 @@ static bool run_command(const struct listed_member *m, const char *command)
 
 /* ---- after the restart ---- */
 
-/* Returns true if as many voters as before confirm the node's keys, or all voters that it now asks. Older
- * versions, and nodes with the mode `available`, ask none. */
+/* Returns true if as many voters as before confirm the node's keys, or all voters that it now asks. Nodes
+ * with the mode `available` ask none. */
 static bool hears_voters(const redisReply *info, const struct before *b)
 {
     double voters = figure(info, "cluster_seats");
 
     return voters_vouching(info) >= (voters < b->voters ? voters : b->voters);
-}
-
-static bool moves_nothing(const redisReply *info)
-{
-    char moving[VALUE_MAX];
-
-    field(info, "cluster_granules_moving", moving);
-    return strcmp(moving, "0") == 0; /* older versions do not report it */
 }
 
 /* Returns true if the node has its share of the keys again. The share may be much smaller than before, for
@@ -326,7 +339,7 @@ static bool has_its_share(const redisReply *info, const struct before *b)
     double alive = figure(info, "cluster_members_alive");
     double even = alive > 0 ? figure(info, "cluster_granules") / alive : b->granules;
     double held = figure(info, "cluster_granules_held");
-    bool has_all = held > 0 && moves_nothing(info);
+    bool has_all = held > 0 && figure(info, "cluster_granules_moving") == 0;
     bool has_enough = held >= (even < b->granules ? even : b->granules) * 3 / 4;
 
     return (has_all || has_enough) && figure(info, "cluster_granules_pulling") == 0;
@@ -605,7 +618,9 @@ int do_restart(struct node *node, const struct args *args)
         return WRONG_ARGUMENTS;
     open_link(node);
     members = find_members(node, plan.name == NULL ? &is_complete : NULL);
-    if (plan.name == NULL) {
+    if (members.len > 1 && !are_all_supported(&members, node->password)) {
+        ok = false;
+    } else if (plan.name == NULL) {
         ok = restart_all(&members, node->password, &plan, &gaps_said);
     } else {
         const struct listed_member *m = members_find(&members, plan.name, node->password);

@@ -182,18 +182,15 @@ static void show_state(const redisReply *info, const redisReply *names)
     char state[VALUE_MAX];
 
     field(info, "cluster_state", state);
-    if (health_is_down(info)) /* scripts look for the next line, so it stays */
+    if (health_is_down(info)) {
         printf("cluster   DOWN: no keys are served through this node. Cache reads miss, and writes fail\n");
-    printf("cluster   ");
-    if (!health_lacks_node(info)) {
-        printf("%s, %.0f node%s\n", state, alive, alive == 1 ? "" : "s");
+    } else if (!health_lacks_node(info)) {
+        printf("cluster   %s, %.0f node%s\n", state, alive, alive == 1 ? "" : "s");
     } else {
-        printf("DEGRADED: ");
+        printf("cluster   DEGRADED: ");
         health_print_absent(stdout, info, names);
         printf(". %.0f %s up, and %s slots are served\n", alive, alive == 1 ? "node is" : "nodes are",
-               health_is_down(info)                        ? "no"
-               : strcmp(state, "ok") == 0 && suspects == 0 ? "all"
-                                                           : "not all");
+               strcmp(state, "ok") == 0 && suspects == 0 ? "all" : "not all");
         if (strcmp(state, "ok") == 0 && health_lacks_voter(info) && needs_all_voters)
             printf("          If another voter fails, the cluster stops\n");
     }
@@ -245,8 +242,7 @@ static void show_consistency(const redisReply *info)
     if (strcmp(promised, "strict") == 0)
         printf("promised  no outdated reads in a network partition (consistency strict)");
     else
-        printf("promised  answers in a network partition, which may be outdated (consistency available%s)",
-               promised[0] != '\0' ? "" : ", as in all older versions");
+        printf("promised  answers in a network partition, which may be outdated (consistency available)");
     printf("%s%s\n", advice[0] != '\0' ? "; " : "", advice);
     if (figure(info, "cluster_seats") > 0)
         show_voters(info);
@@ -288,12 +284,10 @@ static void show_totals(const struct totals *all, const redisReply *info, const 
     }
 }
 
-static void explain_missing_totals(const struct node *node, const redisReply *info, const struct totals *all)
+static void explain_missing_totals(const struct node *node, const redisReply *info)
 {
     printf("totals    not known, because ");
-    if (all->older_nodes > 0)
-        printf("some nodes run an older version\n");
-    else if (node_is_at_other_port(node, info))
+    if (node_is_at_other_port(node, info))
         printf("no other node has answered. For totals, use the node's main port (%.0f)\n",
                figure(info, "tcp_port"));
     else
@@ -305,7 +299,7 @@ static void show_cluster(struct node *node, const redisReply *info, const redisR
                          const redisReply *nodes)
 {
     struct totals own = totals_of_node(info), all = nodes != NULL ? totals_of_cluster(nodes) : own;
-    bool has_totals = all.nodes > 1 && all.older_nodes == 0;
+    bool has_totals = all.nodes > 1;
     char name[VALUE_MAX] = ":";
 
     show_state(info, names);
@@ -317,7 +311,7 @@ static void show_cluster(struct node *node, const redisReply *info, const redisR
     if (has_totals)
         show_totals(&all, info, nodes);
     else if (figure(info, "cluster_members_alive") > 1)
-        explain_missing_totals(node, info, &all);
+        explain_missing_totals(node, info);
     if (nodes != NULL && nodes->elements > 0)
         (void)node_text_word(nodes->element[0]->str, "address", name);
     printf("\nThis node only (%s)\n", name[0] != ':' ? LOG_STRING(name) : node_label(node));

@@ -30,7 +30,7 @@ static void print_totals(const struct status_replies *r)
 {
     struct totals t = r->nodes != NULL ? totals_of_cluster(r->nodes) : (struct totals){0};
 
-    if (t.nodes <= 1 || t.older_nodes > 0)
+    if (t.nodes <= 1)
         t = totals_of_node(r->info);
     const struct {
         const char *name;

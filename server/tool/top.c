@@ -178,9 +178,7 @@ static void node_line(const struct node *asked, const char *text, const char *be
     char address[VALUE_MAX], state[VALUE_MAX], ratio[SHORT_MAX], cpu[SHORT_MAX];
     char row[2 * LOG_TEXT_MAX + 10 * SHORT_MAX];
     double hits = grown(text, before, "hits"), share = percent(hits, hits + grown(text, before, "misses"));
-    /* Nodes of older versions only send the size of the whole process. */
-    double memory = node_text_number(text, "counted") > 0 ? node_text_number(text, "counted")
-                                                          : node_text_number(text, "memory");
+    double memory = node_text_number(text, "counted");
     int len;
 
     address_of(asked, text, address);
@@ -229,7 +227,7 @@ int do_top(struct node *node, const struct args *args)
     listen_to_keys();
     for (; !ferror(stdout); before = nodes) {
         nodes = ask_openly(node, 1, (const char *[]){"NODES"});
-        if (nodes->type != REDIS_REPLY_ARRAY) { /* a node of an older version */
+        if (nodes->type != REDIS_REPLY_ARRAY) { /* for example, the user has no right to it */
             freeReplyObject(nodes);
             break;
         }

@@ -1,6 +1,5 @@
 """clients.py - busy clients that know which values each key may have. They judge only by the replies that they get."""
 import collections
-import contextlib
 import random
 import threading
 import time
@@ -44,7 +43,6 @@ class Clients:
     def __init__(self, cluster):
         self.cluster, self.is_over, self.lock = cluster, False, threading.Lock()
         self.counts, self.wrong = collections.Counter(), collections.defaultdict(set)
-        self.ignores_misses = False
         self.resting = self.keys("resting", RESTING)
         self.busy = {k: self.keys(k, BUSY) for k in cluster.places}
         self.threads = [threading.Thread(target=self.work, args=[k], daemon=True) for k in cluster.places]
@@ -67,20 +65,10 @@ class Clients:
         for thread in self.threads:
             thread.join()
 
-    @contextlib.contextmanager
-    def ignoring_misses(self, is_ignoring):
-        """During a failover, 0.2.0 may report a kept key as missing although it survives. Later reads decide."""
-        self.ignores_misses = is_ignoring
-        yield
-        self.ignores_misses = False
-
     def send(self, connection, commands, keys):
         """Returns the keys whose requests have failed."""
         requests = [key.request(command) for command, key in zip(commands, keys)]
-        ignores_misses = self.ignores_misses
         kinds = list(map(Key.judge, keys, requests, connection.pipeline(requests)))
-        if ignores_misses or self.ignores_misses:
-            kinds = ["errors" if kind == "lost" else kind for kind in kinds]
         with self.lock:
             self.counts.update(kinds)
             for key, kind in zip(keys, kinds):

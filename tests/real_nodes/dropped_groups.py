@@ -3,7 +3,7 @@ import contextlib
 
 from machines import Connection, Error
 
-TAGS, PREFIX_LENGTHS = 400, 30  # 0.2.0 remembers only 24 lengths at a time
+TAGS, PREFIX_LENGTHS = 400, 30
 
 
 class DroppedGroups:

@@ -189,7 +189,7 @@ back_up_moving_jobs() # [options]
     is 1 cli BF.EXISTS k:filter x
 }
 
-@test "a backup fails without keep, with a file of another kind, and with an older node" {
+@test "a backup fails without keep, and with a file of another kind" {
     start_node
     run -1 corral backup "$BACKUP"
     [[ $output == *"only the keys that the option keep names"* ]]
@@ -202,13 +202,6 @@ back_up_moving_jobs() # [options]
     is err info rdb_last_bgsave_status
     corral backup "$DIR/other"
     is ok info rdb_last_bgsave_status
-    needs redis-server # it knows CORRAL BACKUP no more than an older node does
-    choose_port REDIS_PORT
-    redis-server --bind 127.0.0.1 --port "$REDIS_PORT" --save '' >/dev/null 3>&- &
-    STARTED+=($!)
-    eventually redis-cli -p "$REDIS_PORT" PING
-    PORT=$REDIS_PORT run -1 corral backup "$DIR/other"
-    [[ $output == *"is of an older version"* ]]
 }
 
 @test "if the program or a node dies, the backup fails, and the previous file stays" {

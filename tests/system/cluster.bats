@@ -434,13 +434,6 @@ status_of() # FILE
     eventually says
 }
 
-@test "corral status explains what a node of an older version, without voters, promises" {
-    start_cluster 1
-    at 0 INFO | grep -v '^cluster_consistency\|^cluster_advice\|^cluster_seat' >"$BATS_TEST_TMPDIR/info"
-    status_of "$BATS_TEST_TMPDIR/info"
-    grep -q '^promised  .* may be outdated (consistency available, as in all older versions)$' "$BATS_TEST_TMPDIR/status"
-}
-
 @test "corral status says how to forget a node that has failed, but not one that is only suspected" {
     local id=07c37dfeb235213a872192d90877d0cd55635b91
 

@@ -171,7 +171,7 @@ plays()
     for page in docs/*.md; do
         grep -q -F "](${page#docs/})" docs/README.md || lost+=" ${page#docs/}"
     done
-    is " FOLLOW.md KUBERNETES.md README.md" echo "$lost" # version 0.2.0 names the first two, which now only lead on
+    is " README.md" echo "$lost"
 }
 
 @test "each page that the programs, the alerts and the chart name exists, and so does its heading" {

@@ -610,21 +610,11 @@ with_writers() # SOURCE_PORTS [OPTIONS]
     eventually is 2 cli GET a
 }
 
-# Without the right to CORRAL DUMP, a node looks like an older version.
-@test "a node that cannot report flags and tags is refused if its clients use them" {
+@test "a user who cannot read flags and tags is refused, and learns which right is missing" {
     start_new_node
     is OK old ACL SETUSER default '-corral|dump'
-    old SET a 1
-    run corral import "127.0.0.1:$OLD"
-    [ "$status" = 0 ]
-    [[ $output == *"tags and memcached's flags are not copied"* ]]
-    is OK old INVALIDATE TAG red
-    run corral import "127.0.0.1:$OLD"
-    [ "$status" = 1 ]
-    [[ $output == *"its clients use tags"*"save-file"* ]]
     is STORED exchange "$OLD_MC" 'set user 17 0 1' x quit
-    run corral import "127.0.0.1:$OLD"
-    [ "$status" = 1 ]
-    [[ $output == *"it has memcached clients"*"save-file"* ]]
+    run -1 corral import "127.0.0.1:$OLD"
+    [[ $output == *"the right +corral|dump"* ]]
     is 0 cli EXISTS user
 }

@@ -96,7 +96,7 @@ logged()
 }
 
 @test "a node that cannot encrypt works with one that can, unless cluster-links is sealed" {
-    OPTIONS[1]="--cluster-links clear" # then this node behaves like an older version without encryption
+    OPTIONS[1]="--cluster-links clear"
     start_watched no
     eventually all_are_passed_on
     is 0 info_at 0 cluster_link_sealed

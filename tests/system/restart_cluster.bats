@@ -243,3 +243,18 @@ hear()
         LINK_PORT=$(free_port) LEASE_MS=$LEASE_MS ANSWER_MS=60000 HOLD_MS=60000 \
         timeout 500 "$CORRAL_ROOT/bench/rolling.sh" 400 3>&-
 }
+
+@test "corral restart stops no node if one of them runs a version before 0.4.0" {
+    local old=$BATS_TEST_TMPDIR/old run_id
+
+    mkdir "$old"
+    LC_ALL=C sed -E 's/corral_version:[0-9]\.[0-9]\.[0-9]/corral_version:0.3.0/' "$CORRAL_BIN/corrald" >"$old/corrald"
+    chmod +x "$old/corrald"
+    start_cluster 2
+    CORRAL_BIN=$old start_member 2
+    eventually together 3
+    run_id=$(info_at 0 run_id)
+    PORT=${PORTS[0]} run -1 corral restart --all
+    [[ $output == *"127.0.0.1:${PORTS[2]} runs a version before 0.4.0"* ]]
+    is "$run_id" info_at 0 run_id
+}

@@ -100,20 +100,16 @@ check_config() # [options]
     is 3000 sessions count kept: 3000
 }
 
-@test "corral journal decompress makes files that version 0.2.0 reads" {
+@test "the journal and the save-file of packed keys are compressed" {
     start --appendonly yes --appendfsync no --save-file items
     fill_packed
-    run corral journal decompress "$FILE"
+    run corral journal cut "$FILE"
     [[ $status = 1 && $output == *"a running node uses it" ]]
     stop_node
     is ' 03' od -An -tx1 -j7 -N1 "$DIR/items"
     for file in "$FILE" "$DIR/items"; do
         [ "$(stat -c %s "$file")" -lt 1000000 ]
-        corral journal decompress "$file"
-        is 24000 eval "grep -a -o 'three working days' '$file' | wc -l"
     done
-    is ' 01' od -An -tx1 -j7 -N1 "$DIR/items"
-    is ' 01' od -An -tx1 -j8 -N1 "$FILE"
     start --appendonly yes --save-file items
     is 3000 sessions count kept: 3000
     is 3000 sessions count page: 3000

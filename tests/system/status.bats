@@ -117,7 +117,8 @@ start_with_sessions()
     eventually eval 'corral voters | grep -E " 127.0.0.1:${PORTS[2]} +absent$"'
 
     kill -KILL "${PIDS[1]}"
-    eventually status_has '^cluster +DEGRADED: .* 1 node is up, and no slots are served$'
+    eventually status_has '^cluster +DOWN: '
+    not status_has DEGRADED
     eventually status_has '^unserved +16384 slots wait for a majority of the voters, for as long as it takes$'
     run -1 corral status
     [[ ${lines[0]} == 'cluster   DOWN: '* ]]

@@ -277,8 +277,7 @@ static bool next_text(struct slice *answer, struct slice *text)
     return cut_reply(answer, &reply) && cut_bulk(reply, text);
 }
 
-/* Writes the texts of the other nodes, unless it only `counts` them. Returns their number. Nodes of older
- * versions do not know the command. */
+/* Writes the texts of the other nodes, unless it only `counts` them. Returns their number. */
 static size_t put_others(struct exec *x, bool counts)
 {
     struct slice answer, text;

@@ -169,9 +169,9 @@ void consistency_advice(const struct cluster_voters *voters, char text[CONSISTEN
     case CLUSTER_MIXED:
         node_id_to_text(&voters->one, id);
         snprintf(text, CONSISTENCY_ADVICE_MAX,
-                 "%u node%s of an older version or with consistency available, for example %s: consistency "
+                 "%u node%s consistency available, for example %s: consistency "
                  "is strict only when all nodes are",
-                 voters->without, voters->without == 1 ? " is" : "s are", id);
+                 voters->without, voters->without == 1 ? " has" : "s have", id);
         return;
     }
 }

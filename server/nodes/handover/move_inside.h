@@ -11,7 +11,7 @@ enum { MOVE_UNCERTAIN = 8, MOVE_HOST = 8, MOVE_FENCE_COUNT = 4 }; /* more bytes 
 enum { MOVE_GIVEN_UP = MOVE_RECEIPT + 1 }; /* bytes of a MOVE that gives up an answer */
 enum { MOVE_KIND = 31, MOVE_KIND_AGES = 32, MOVE_KIND_LOADS = 64, MOVE_KIND_RETAINS = 128 };
 /* In the answer to a BACK, TAKEN_NOTED without an item means that the key has never arrived. With
- * TAKEN_LATER, it means that the joint node has lost its leases, which older nodes ignore. */
+ * TAKEN_LATER, it means that the joint node has lost its leases. */
 enum { TAKEN_WHAT = 3, TAKEN_UNEVICTABLE = 4, TAKEN_NOTED = 8, TAKEN_RANK_SHIFT = 4 };
 enum { TAKEN_LOADS = TAKEN_LATER | TAKEN_UNEVICTABLE, LOADS_HEAD = 5 }; /* no key begins with this byte */
 enum { REFUSALS = 256 };

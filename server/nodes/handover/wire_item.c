@@ -23,8 +23,7 @@ enum wire_item_flags {
     ALL = 127
 };
 
-/* Brief values have this additional tag, behind all others. Older nodes refuse unknown flags, but they keep
- * and return such a tag like any other. */
+/* Brief values have this additional tag, behind all others. */
 #define BRIEF_TAG UINT64_C(0xb41efb41efb41ef0)
 
 static uint64_t get(const uint8_t **from, unsigned bytes)
@@ -116,7 +115,7 @@ static void get_rest(const uint8_t *at, unsigned flags, struct wire_item *item)
     item->leased = flags & LEASED;
     item->key_binary = flags & KEY_BINARY;
     if (flags & TIMED)
-        item->left_ms = ttl_to_send((int64_t)get(&at, 8)); /* older nodes did not limit it */
+        item->left_ms = ttl_to_send((int64_t)get(&at, 8)); /* old files did not limit it */
     if (flags & HERDED) {
         item->grace_ms = (uint32_t)get(&at, 4);
         item->fill_ms = (uint32_t)get(&at, 4);

@@ -59,7 +59,7 @@ static bool ask_figures(struct watched_node *n)
     }
     freeReplyObject(info);
     if (n->figures.memory.maxmemory == 0 || n->policy == NULL)
-        return fail(n, "this is an older Corral, or another server. Use corral record for it");
+        return fail(n, "this server is not Corral. Use corral record for it");
     if (n->is_started && (n->figures.memory.maxmemory != before.memory.maxmemory ||
                           n->figures.granules != before.granules || n->figures.reads < before.reads))
         return fail(n, "its maxmemory or its slots have changed, or its statistics were reset. Start again");

@@ -17,10 +17,6 @@ enum { LIST_MS = 1000, ASKED_MAX = 16, MAX_WAIT_MS = 3000 };
 
 enum question { ASK_PORT, ASK_LIST, ASK_LIMIT, SET_LIMIT, WRITE_LIMIT, ASK_TICKET, RETURN_TICKET };
 
-/* How to get the options max-age and keep. Older nodes know only the second way, which needs another right.
- */
-enum asking { BY_FOLLOWED, BY_CONFIG, NOT_AT_ALL };
-
 /* The list of the nodes has the port for cluster clients, at which a node refuses the keys of others. So
  * deletes go to the other port, which INFO reports. */
 struct peer {
@@ -39,7 +35,7 @@ struct peer {
     bool lacks_limit;       /* the node has refused the value */
     bool was_offered;       /* the value was sent on this connection */
     bool has_other_keys;    /* its limit is not for the keys of this command, so it must get no tickets */
-    enum asking asking;
+    bool hides_options;     /* the user has no right to ask for max-age and keep */
 };
 
 static struct node first; /* the node that the user has named */
@@ -143,16 +139,6 @@ static const char *address_of(const struct peer *p)
     return text;
 }
 
-/* Writes the request, and returns the number of its words. */
-static int options_request(enum asking asking, const char *words[4])
-{
-    const char *const requests[][4] = {[BY_FOLLOWED] = {"CORRAL", "FOLLOWED", limit->name, "OPTIONS"},
-                                       [BY_CONFIG] = {"CONFIG", "GET", "max-age", "keep"}};
-
-    memcpy(words, requests[asking], sizeof requests[0]);
-    return 4;
-}
-
 /* Returns NULL if the reply lacks the option. */
 static const char *option_in(const redisReply *reply, const char *name)
 {
@@ -166,10 +152,8 @@ static const char *option_in(const redisReply *reply, const char *name)
 /* Not before the first round, so that a command that refuses to start leaves no limit behind. */
 static void ask_limit(struct peer *p)
 {
-    const char *words[4];
-
-    if (asked_ms != 0 && p->asking != NOT_AT_ALL)
-        ask_peer(p, ASK_LIMIT, options_request(p->asking, words), words);
+    if (asked_ms != 0 && !p->hides_options)
+        ask_peer(p, ASK_LIMIT, 4, (const char *[]){"CORRAL", "FOLLOWED", limit->name, "OPTIONS"});
 }
 
 static void ask_ticket(struct peer *p)
@@ -197,18 +181,10 @@ static void take_options(struct peer *p, const redisReply *reply)
 
     if (keep != NULL && !rule_keys_are_kept(copies, keep, kept_why))
         kept_why[0] = '\0';
-    if (max_age != NULL) {
+    if (max_age != NULL)
         set_limit(p, max_age);
-    } else if (reply->type == REDIS_REPLY_ARRAY) {
-        fprintf(stderr, "%s has no option max-age, so old values can stay there. Install a newer version\n",
-                LOG_STRING(address_of(p)));
-        p->asking = NOT_AT_ALL;
-    } else if (p->asking == BY_FOLLOWED && strncmp(reply->str, "ERR", 3) == 0) {
-        p->asking = BY_CONFIG;
-        ask_limit(p);
-    } else if (strncmp(reply->str, "NOPERM", 6) == 0) {
-        p->asking = NOT_AT_ALL;
-    }
+    else if (reply->type == REDIS_REPLY_ERROR && strncmp(reply->str, "NOPERM", 6) == 0)
+        p->hides_options = true;
 }
 
 /* The node has refused to set the limit, or to write its configuration file. */
@@ -277,7 +253,7 @@ static void take_ticket(struct peer *p, const redisReply *reply)
         else if (strcmp(reply->element[i]->str, "by") == 0)
             by = value->str;
     }
-    if (p->asking == NOT_AT_ALL) /* it has a limit, and nothing more can be known */
+    if (p->hides_options) /* it has a limit, and nothing more can be known */
         p->has_other_keys = false;
     others.known = true;
     others.none &= to == 0;
@@ -336,8 +312,7 @@ static void serve_peer(struct peer *p, int64_t now_ms)
         p->greeted = p->wire.opened;
         p->asked_len = 0;
         p->ticket = p->kept = 0;
-        p->is_alone = p->lacks_limit = p->was_offered = p->has_other_keys = false;
-        p->asking = BY_FOLLOWED;
+        p->is_alone = p->lacks_limit = p->was_offered = p->has_other_keys = p->hides_options = false;
         ask_peer(p, ASK_PORT, 2, (const char *[]){"INFO", "server"});
         ask_limit(p);
     }
@@ -499,7 +474,7 @@ static const struct peer *find_unlimited(void)
     for (size_t i = 0; i < peers_len; i++) {
         const struct peer *p = peers[i];
 
-        if (p->wire.state == WIRE_OPEN && p->has_other_keys && (p->lacks_limit || p->asking == NOT_AT_ALL))
+        if (p->wire.state == WIRE_OPEN && p->has_other_keys && (p->lacks_limit || p->hides_options))
             return p;
     }
     return NULL;
@@ -568,19 +543,14 @@ static void check_rights(struct node *node, const struct rule *rule)
 
 static void check_kept(struct node *node)
 {
-    const char *words[4];
-    bool known = false;
+    redisReply *reply = ask_openly(node, 4, (const char *[]){"CORRAL", "FOLLOWED", limit->name, "OPTIONS"});
+    const char *keep = option_in(reply, "keep");
+    bool kept = keep != NULL && rule_keys_are_kept(copies, keep, kept_why);
 
-    for (enum asking asking = BY_FOLLOWED; !known && asking != NOT_AT_ALL; asking++) {
-        redisReply *reply = ask_openly(node, options_request(asking, words), words);
-        const char *keep = option_in(reply, "keep");
-        bool kept = (known = keep != NULL) && rule_keys_are_kept(copies, keep, kept_why);
-
-        freeReplyObject(reply);
-        if (kept) {
-            fprintf(stderr, "corral: %s\n", kept_why);
-            exit(1);
-        }
+    freeReplyObject(reply);
+    if (kept) {
+        fprintf(stderr, "corral: %s\n", kept_why);
+        exit(1);
     }
 }
 

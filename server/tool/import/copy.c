@@ -22,7 +22,7 @@ static void drop_group(struct pair *pair, struct side *to, enum drop_kind kind, 
     redisReply *reply = NULL;
 
     /* Without the name, the import would take its own drop for that of a client. */
-    if (to->has_extras && to->is_named) {
+    if (to->is_corral && to->is_named) {
         side_select(to, db);
         side_send_key(to, "INVALIDATE", word, name);
         reply = side_receive(to);

@@ -13,7 +13,6 @@
 #include "server/tool/import/copy.h"
 #include "server/tool/import/evictions.h"
 #include "server/tool/import/key_events.h"
-#include "server/tool/import/older_node.h"
 #include "server/tool/import/source_url.h"
 #include "server/tool/key_label.h"
 
@@ -273,8 +272,6 @@ static void check_pair(struct pair *p, bool follows)
     if (follows && p->source.is_replica)
         side_end(&p->source, "it is a replica, so changes cannot be sent back to it",
                  "name its master, or leave out --follow");
-    if (p->source.is_corral && !p->source.has_extras && p->here.is_corral)
-        older_node_check(&p->source);
 }
 
 static void pair_free(struct pair *p)

@@ -7,7 +7,7 @@
 
 void item_ask(struct side *side, struct slice key)
 {
-    if (side->has_extras)
+    if (side->is_corral)
         side_send_key(side, "CORRAL", "DUMP", key);
     else
         side_send_key(side, "DUMP", NULL, key);
@@ -72,16 +72,6 @@ struct summary item_summary(const struct item *item, int64_t asked_ms)
     return summary;
 }
 
-/* redis has no clients that could read flags or drop tags, so it gets the bare value. */
-const char *item_unfit_for(const struct side *side, const struct item *item)
-{
-    bool is_bare = item->flags == 0 && item->tags.len == 0;
-
-    return side->is_corral && !side->has_extras && !is_bare
-               ? "it has flags or tags, which this version of Corral cannot import"
-               : NULL;
-}
-
 void item_send(struct side *side, struct slice key, const struct item *item, bool replaces)
 {
     struct out translated = {.limit = 0};
@@ -101,8 +91,8 @@ void item_send(struct side *side, struct slice key, const struct item *item, boo
         words[3] = (struct slice){translated.data, translated.len};
     if (replaces)
         words[argc++] = slice_of("REPLACE");
-    /* A value from redis says nothing about tags, so the key keeps those that it has. */
-    if (side->has_extras && item->tags.data != NULL) {
+    /* redis has no flags or tags. A value from there says nothing about them, so the key keeps its own. */
+    if (side->is_corral && item->tags.data != NULL) {
         snprintf(flags, sizeof flags, "%u", item->flags);
         words[argc++] = slice_of("ITEM");
         words[argc++] = slice_of(flags);

@@ -24,8 +24,6 @@ void item_free(struct item *item);
 /* `asked_ms` is the time of clock_steady() before the requests were sent. */
 struct summary item_summary(const struct item *item, int64_t asked_ms);
 
-/* Returns why this server cannot store the item, or NULL. */
-const char *item_unfit_for(const struct side *side, const struct item *item);
 /* Sends RESTORE, or DEL if the item does not exist. */
 void item_send(struct side *side, struct slice key, const struct item *item, bool replaces);
 

@@ -166,7 +166,7 @@ static bool subscribe(struct side *side, struct node *node)
     redisReply *reply;
 
     /* If the user has no right to these channels, the comparison at the end finds the dropped keys. */
-    if (side->has_extras)
+    if (side->is_corral)
         freeReplyObject(redisCommand(node->link, "PSUBSCRIBE __corral@*__:*"));
     reply = redisCommand(node->link, "PSUBSCRIBE __keyevent@*__:*");
     if (reply == NULL)

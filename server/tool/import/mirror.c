@@ -139,10 +139,6 @@ static bool copy_once(struct batch *b)
 
         if (!is_readable(b, job) || item->payload.len == 0)
             continue;
-        if (item_unfit_for(here, item) != NULL) {
-            refuse(b, job, here, item_unfit_for(here, item));
-            continue;
-        }
         job->to = here;
         item_send(here, job->key, item, false);
     }
@@ -370,11 +366,7 @@ static void write_all(struct batch *b)
     size_t piped_len = 0, alone_len = 0;
 
     for (struct job *job = b->jobs; job < b->jobs + b->len; job++) {
-        const char *unfit = job->to != NULL ? item_unfit_for(job->to, item_for(job, job->to)) : NULL;
-
-        if (unfit != NULL)
-            on_refused(b, job, unfit);
-        else if (job->to != NULL && is_queue(b, job))
+        if (job->to != NULL && is_queue(b, job))
             alone[alone_len++] = job;
         else if (job->to != NULL)
             send_write(piped[piped_len++] = job);

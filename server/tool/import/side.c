@@ -93,14 +93,15 @@ static bool read_info(struct side *side, bool *is_cluster)
     return true;
 }
 
-/* Older versions lack the command, and a user may lack the right to it. */
-static bool has_extras(struct side *side)
+/* Plain DUMP would lose tags and memcached's flags in silence. */
+static void check_right_to_dump(struct side *side)
 {
     redisReply *reply = side_ask(side, 3, (const char *[]){"CORRAL", "DUMP", side_client_name()});
-    bool lacks = reply != NULL && reply->type == REDIS_REPLY_ERROR && strstr(reply->str, "command") != NULL;
 
+    if (reply != NULL && reply->type == REDIS_REPLY_ERROR && strstr(reply->str, "command") != NULL)
+        side_end(side, "it refuses CORRAL DUMP, which copies flags and tags",
+                 "give the user the right +corral|dump");
     freeReplyObject(reply);
-    return !lacks;
 }
 
 void side_read_clock(struct side *side)
@@ -131,7 +132,8 @@ bool side_open(struct side *side)
         if (!open_one(side) || !read_info(side, &is_cluster))
             return false;
     }
-    side->has_extras = side->is_corral && has_extras(side);
+    if (side->is_corral)
+        check_right_to_dump(side);
     side_read_clock(side);
     masters_check(side);
     if (side->lacks_slots)

@@ -38,7 +38,6 @@ struct side {
     uint16_t *link_of_slot; /* NULL unless the server is a redis cluster */
     /* What kind of server it is. */
     bool is_corral, is_replica;
-    bool has_extras;        /* it has CORRAL DUMP, which returns flags and tags */
     bool wants_valkey_hash; /* see valkey_hash.h */
     bool is_named;          /* the connections have the name side_client_name() */
     bool has_restarted;

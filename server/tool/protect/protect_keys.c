@@ -122,19 +122,15 @@ static bool save(struct surveyed_node *n, const char *rules)
     return false;
 }
 
-/* Rules on the command line are added to those of the file. Older nodes do not report whether they have any.
- */
+/* Rules on the command line are added to those of the file. */
 static bool warn_of_command_line(const struct surveyed_node *n)
 {
-    char has[VALUE_MAX];
-
-    field(n->info, "herd_rules_in_arguments", has);
-    if (strcmp(has, "0") == 0)
+    if (figure(n->info, "herd_rules_in_arguments") == 0)
         return false;
     printf(
-        "%s %s --herd-protect on its command line. If the rule is there, remove it, or else the change will "
+        "%s has --herd-protect on its command line. If the rule is there, remove it, or else the change will "
         "not survive a restart\n",
-        node_label(&n->node), has[0] != '\0' ? "has" : "may have");
+        node_label(&n->node));
     return true;
 }
 

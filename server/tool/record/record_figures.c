@@ -61,9 +61,7 @@ static void read_info(const redisReply *info, struct record_figures *f)
                                  .item_bytes = fmax(figure(info, "store_live") - headers, 0),
                                  .saved_bytes = figure(info, "packed_saved_bytes"),
                                  .origins = nth_field(info, "origin", 0, value)};
-    /* The recording lacks these reads. Corral 0.3.0, which has no hints, does not count them as hits. */
-    if (nth_field(info, "cluster_hints_stored", 0, value))
-        f->hits -= f->near_hits;
+    f->hits -= f->near_hits; /* the recording lacks these reads */
     f->held = f->memory.room > 0 ? fmax(figure(info, "store_live") - figure(info, "kept_bytes"), 0)
                                  : figure(info, "used_memory_dataset");
     field(info, "maxmemory_policy", value);

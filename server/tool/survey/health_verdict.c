@@ -69,11 +69,8 @@ bool health_is_down(const redisReply *info)
 {
     char down[VALUE_MAX];
 
-    field(info, "cluster_down", down);
-    if (down[0] != '\0') /* older nodes do not report it */
-        return strcmp(down, "1") == 0;
-    return has_unserved_slots(info) && figure(info, "cluster_granules_held") == 0 &&
-           2 * figure(info, "cluster_seats_answering") <= figure(info, "cluster_seats");
+    field(info, "cluster_down", down); /* it is missing until the node has routes */
+    return down[0] != '\0' ? strcmp(down, "1") == 0 : has_unserved_slots(info);
 }
 
 /* Prints the first reason why kept keys are lost or in danger. Returns false if there is none. */

@@ -68,8 +68,6 @@ static struct holding holding_read(const struct listed_member *member, const red
                         .in_cluster = info_has_cluster(info),
                         .has_copies = has_field(info, "cluster_standby_percent"),
                         .misses_members = figure(info, "cluster_members_dead") > 0,
-                        .packs = figure(info, "packed_items") > 0,
-                        .asks_for_room = has_field(info, "cluster_handover_no_room"),
                         .lost = figure(info, "cluster_handover_lost") + figure(info, "cluster_joined_lost"),
                         .emptied = figure(info, "cluster_takeovers") + figure(info, "cluster_gifts_lost"),
                         .drain_extends = figure(info, "cluster_drain_extends") == 1,

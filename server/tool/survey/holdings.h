@@ -1,8 +1,7 @@
 /* holdings.h - what the nodes of a cluster hold at one moment, and how much room they have.
  *
  * *Unevictable* keys are those that a node never evicts: kept ones, all keys with noeviction, and those
- * without a TTL with a volatile- policy. Messages call all of them kept. Only fields that older nodes have
- * are needed. */
+ * without a TTL with a volatile- policy. Messages call all of them kept. */
 #ifndef CORRAL_TOOL_HOLDINGS_H
 #define CORRAL_TOOL_HOLDINGS_H
 
@@ -16,13 +15,12 @@ struct holding {
     double unpacked;                      /* how many times larger its items are when they are sent */
     double unevictable, unevictable_keys; /* bytes and number, including second copies */
     double kept, kept_max;                /* bytes that count for keep-memory, and this limit */
-    bool in_cluster, has_copies, packs;   /* has_copies: the option standby is on */
+    bool in_cluster, has_copies;          /* has_copies: the option standby is on */
     bool misses_members;                  /* it believes that some node has failed, which may have keys */
-    bool asks_for_room;                   /* false: an older node, which drops what keep-memory refuses */
     bool has_options;                     /* the next three fields are known */
     double handover_rate, drain_timeout_s;
     bool drain_extends;            /* the timeout begins again whenever keys move */
-    double pulls_given_up;         /* counter: granules whose donor went too early. -1: it is not reported */
+    double pulls_given_up;         /* counter: granules whose donor went too early. -1 for 0.4.0 */
     bool appends;                  /* appendonly has all its unevictable keys */
     bool saves;                    /* it has a save-file, and writes it if no node takes its keys */
     double lost, emptied, expired; /* counters: keys lost on their way, granules taken without keys */

@@ -31,7 +31,7 @@ static void show(const struct listed_member *m, const char *advice, FILE *later)
     fprintf(is_late ? later : stdout, "%s: %s\n", m->label, advice);
 }
 
-/* Returns true if the node reports no loss afterwards. Nodes of older releases never report one. */
+/* Returns true if the node reports no loss afterwards. */
 static bool visit(const struct listed_member *m, redisContext *link, bool clears, FILE *later)
 {
     redisReply *info = ask_member(m, link, "INFO persistence"), *cleared = NULL;

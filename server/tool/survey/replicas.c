@@ -96,7 +96,7 @@ struct finding {
     bool has_kept_keys;
 };
 
-/* A node that does not answer, or has an older version, counts as one without standby. The other nodes report
+/* A node that does not answer counts as one without standby. The other nodes report
  * it if it matters. */
 static struct finding ask_member(const struct listed_member *m, const char *password)
 {

@@ -5,8 +5,6 @@
 
 /* While many items arrive, compaction takes a part of the capacity. */
 static const double USABLE = 0.85;
-/* Keys are not spread quite evenly, and an older node drops each one that exceeds keep-memory. */
-static const double USABLE_BY_OLDER = 0.95;
 
 struct stop {
     const struct holdings *nodes;
@@ -48,12 +46,11 @@ static enum stop_cost cost_without_recipients(const struct stop *s)
 }
 
 /* Each other node fetches its part with its own cluster-handover-rate. This function assumes that the rate is
- * the same on all nodes. Newer nodes move kept keys first. */
+ * the same on all nodes. Kept keys move first. */
 static enum stop_cost cost_of_time(const struct stop *s)
 {
     const struct holding *own = s->own;
     double bytes = own->live * own->unpacked, rate = own->handover_rate * s->recipients, needed;
-    bool kept_first = true;
     char size[VALUE_MAX];
 
     if (own->drain_extends || rate < 1 || (needed = ceil(bytes / rate)) <= own->drain_timeout_s)
@@ -66,19 +63,15 @@ static enum stop_cost cost_of_time(const struct stop *s)
         "other keys would be lost. Raise cluster-drain-timeout on this node, or cluster-handover-rate on "
         "all others\n",
         size, needed, own->drain_timeout_s);
-    for (const struct holding *h = s->nodes->all; h < s->nodes->all + s->nodes->len; h++)
-        kept_first &= !h->known || h->asks_for_room;
-    return own->unevictable_keys > 0 &&
-                   (!kept_first || own->unevictable * own->unpacked / rate > own->drain_timeout_s)
+    return own->unevictable_keys > 0 && own->unevictable * own->unpacked / rate > own->drain_timeout_s
                ? COST_KEPT
                : COST_TIME;
 }
 
-/* Returns how many bytes a node needs for each byte that the stopping node has. An older node does not begin
- * to pack just because the keys come from a node that does. */
+/* Returns which part of the stopping node's keys this node gets. */
 static double part_of(const struct stop *s, const struct holding *h)
 {
-    return h->member->slots / s->slots * (h->packs || h->asks_for_room ? 1 : s->own->unpacked);
+    return h->member->slots / s->slots;
 }
 
 static enum stop_cost refuse_kept(const struct stop *s, const struct holding *h, double needed, double room,
@@ -94,7 +87,7 @@ static enum stop_cost refuse_kept(const struct stop *s, const struct holding *h,
     return COST_KEPT;
 }
 
-/* A newer node accepts kept keys beyond keep-memory, and raises this limit for as long as a restart takes. */
+/* A node accepts kept keys beyond keep-memory, and raises this limit for as long as a restart takes. */
 static enum stop_cost cost_for_kept(const struct stop *s, const struct holding *h)
 {
     double unevictable = h->unevictable + s->own->unevictable * part_of(s, h),
@@ -102,9 +95,6 @@ static enum stop_cost cost_for_kept(const struct stop *s, const struct holding *
 
     if (s->own->unevictable > 0 && unevictable > h->capacity * USABLE)
         return refuse_kept(s, h, unevictable, h->capacity * USABLE, "Add a node first, or raise maxmemory");
-    if (s->own->kept > 0 && !h->asks_for_room && kept > h->kept_max * USABLE_BY_OLDER)
-        return refuse_kept(s, h, kept, h->kept_max * USABLE_BY_OLDER,
-                           "Its version drops the others. Add a node first, or raise keep-memory");
     if (s->own->kept > 0 && s->for_good && kept > h->kept_max)
         return refuse_kept(s, h, kept, h->kept_max,
                            "It would refuse new ones. Add a node first, or raise keep-memory");

@@ -48,9 +48,7 @@ struct totals totals_of_node(const redisReply *info)
             *total_for(&t, s) = figure(info, s->in_info);
     }
     /* used_memory is the whole process. maxmemory does not limit the program itself and its stacks. */
-    t.memory = figure(info, "store_memory") > 0
-                   ? figure(info, "store_memory") + figure(info, "used_memory_heap")
-                   : figure(info, "used_memory");
+    t.memory = figure(info, "store_memory") + figure(info, "used_memory_heap");
     field(info, "maxmemory_policy", t.policy);
     return t;
 }
@@ -64,9 +62,8 @@ static void add_node(struct totals *t, const char *text)
     t->nodes++;
     for (const struct source *s = sources; s < sources + SOURCES; s++)
         *total_for(t, s) += node_text_number(text, s->in_nodes);
-    if (!node_text_word(text, "policy", word))
-        t->older_nodes++;
-    else if (t->policy[0] == '\0')
+    (void)node_text_word(text, "policy", word);
+    if (t->policy[0] == '\0')
         strcpy(t->policy, word);
     else
         t->policies_differ |= strcmp(t->policy, word) != 0;

@@ -6,8 +6,7 @@
 
 struct totals {
     unsigned nodes;         /* how many have reported their figures */
-    unsigned older_nodes;   /* those of them that report only some */
-    char policy[VALUE_MAX]; /* of the first node that reports one */
+    char policy[VALUE_MAX]; /* of the first node */
     bool policies_differ;
     double memory, maxmemory, resident; /* `memory` is the part of the processes that maxmemory limits */
     double keys, expiring;              /* without replicas */

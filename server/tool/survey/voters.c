@@ -5,10 +5,7 @@
 
 double voters_vouching(const redisReply *info)
 {
-    char value[VALUE_MAX];
-
-    field(info, "cluster_seats_vouching", value);
-    return figure(info, value[0] != '\0' ? "cluster_seats_vouching" : "cluster_seats_answering");
+    return figure(info, "cluster_seats_vouching");
 }
 
 bool voters_all_vouch(const redisReply *info)

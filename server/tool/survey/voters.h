@@ -7,15 +7,14 @@
 
 #include "server/tool/node.h"
 
-/* Returns how many voters confirm all keys of this node. Older versions only report how many voters
- * answer. */
+/* Returns how many voters confirm all keys of this node. */
 double voters_vouching(const redisReply *info);
 /* Returns true if all voters do so, or if the nodes serve keys without voters. */
 bool voters_all_vouch(const redisReply *info);
 /* Returns true if a voter does not answer yet. A voter that has just started is silent until all old leases
  * have expired. */
 bool some_voter_is_silent(const redisReply *info);
-/* Returns false if some node asks no voters, because it has an older version or the mode `available`. Then
+/* Returns false if some node asks no voters, because it has the mode `available`. Then
  * all nodes serve keys without voters. */
 bool voters_decide(const redisReply *info);
 /* Returns true if the other nodes could not serve any key without this node. */

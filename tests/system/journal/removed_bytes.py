@@ -4,7 +4,7 @@ a node writes afterwards, and in DUMP. Each byte that is going to be removed is 
 
     removed_bytes.py backup|journal|save-file|aside"""
 import random
-import shutil
+import struct
 import subprocess
 import sys
 import time
@@ -165,10 +165,24 @@ def contents(ask):
     return found
 
 
+def parts_of(data):
+    """Yields the contents of each frame (frame_file.h) or chunk (saved.h), whether they are compressed, and begin a stream."""
+    has_frames = data.startswith(b"CORRALJ")
+    at = 40 if has_frames else 96
+    while at < len(data):
+        kind, size = struct.unpack_from("<7xBQ", data, at) if has_frames else struct.unpack_from("<8xQ4xI", data, at)[::-1]
+        at += (32 if has_frames else 24) + size
+        yield data[at - size:at], kind & (128 if has_frames else 256), not has_frames or kind & 64
+
+
 def plain_bytes(path):
-    copy = shutil.copy(path, path.with_name("copy"))
-    subprocess.run([BIN + "/corral", "journal", "decompress", copy], check=True, stdout=subprocess.DEVNULL)
-    return copy.read_bytes()
+    plain, streams = [], []
+    for contents, is_compressed, begins in parts_of(path.read_bytes()):
+        if is_compressed and begins:
+            streams.append([])
+        (streams[-1] if is_compressed else plain).append(contents)
+    ended = b"".join(b"".join(stream) + b"\1\0\0" for stream in streams)  # an empty last block
+    return b"".join(plain) + (ended and subprocess.run(["zstd", "-d"], input=ended, check=True, stdout=subprocess.PIPE).stdout)
 
 
 def search(what, data, is_complete=True):

@@ -25,16 +25,16 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- with regexFind "(?m)^cluster-seeds .*" $config }}{{ ternary 5 3 (ge (splitList " " . | rest | len) 5) }}{{ end -}}
 {{- end -}}
 
-{{/* Only the operator changes this number, because a rollback to 0.3.0 would leave five voters with three seeds, which
-can split a cluster. `helm template` takes each release for new, so only a new cluster key proves that it is. */}}
+{{/* Only the operator changes this number, because five voters with three seeds can split a cluster.
+`helm template` takes each release for new, so only a new cluster key proves that it is. */}}
 {{- define "corral.voters" -}}
 {{- $isNew := and .Release.IsInstall (not .Values.clusterKey.secret) (not (lookup "v1" "Secret" .Release.Namespace (include "corral.ownSecret" .))) -}}
 {{- .Values.voters | default (include "corral.installedVoters" .) | default (ternary 5 3 (and $isNew (ge (int .Values.replicas) 5))) -}}
 {{- end -}}
 
-{{/* Empty without backups. After `helm upgrade --reuse-values` of an older release, there is no value `backup`. */}}
+{{/* Empty without backups. */}}
 {{- define "corral.hasBackups" -}}
-{{- if (.Values.backup).enabled }}yes{{ end -}}
+{{- if .Values.backup.enabled }}yes{{ end -}}
 {{- end -}}
 
 {{/* The Secret that the chart makes. Its name differs from that of the other objects, which a Secret of yours may have. */}}
@@ -80,9 +80,6 @@ replica: 26479
 
 {{- define "corral.checkBackups" -}}
 {{- $backup := .Values.backup }}
-{{- if not $backup.schedule }}
-{{- fail "backup lacks its defaults. Upgrade with --reset-then-reuse-values instead of --reuse-values" }}
-{{- end }}
 {{- if not (include "corral.mayKeepKeys" .) }}
 {{- fail "backup.enabled needs keep, or maxmemory-policy noeviction in config, because a backup has only kept keys" }}
 {{- end }}

@@ -21,7 +21,7 @@ static struct holding before[NODES], after[NODES];
 static char said[2000];
 
 /* Each node has room for 100 MiB, and keep-memory is half of it. A kept key has 1 KiB. */
-static void have(double live_mib, double kept_mib, bool is_new)
+static void have(double live_mib, double kept_mib)
 {
     for (unsigned i = 0; i < NODES; i++)
         before[i] = after[i] = (struct holding){.member = &members[i],
@@ -35,7 +35,6 @@ static void have(double live_mib, double kept_mib, bool is_new)
                                                 .kept = kept_mib * MIB,
                                                 .kept_max = 50 * MIB,
                                                 .in_cluster = true,
-                                                .asks_for_room = is_new,
                                                 .has_options = true,
                                                 .handover_rate = 64 * MIB,
                                                 .drain_timeout_s = TIMEOUT_S};
@@ -70,9 +69,9 @@ static bool was_lost(size_t nodes, double stop_s)
 static void full_nodes_evict_a_third(void **state)
 {
     (void)state;
-    have(60, 10, true);
+    have(60, 10);
     assert_int_equal(foresee(NODES, false), COST_NOTHING);
-    have(100, 0, true);
+    have(100, 0);
     assert_int_equal(foresee(NODES, false), COST_EVICTIONS);
     assert_non_null(strstr(said, "evict 100.0 MiB, 33 % of the cache"));
 }
@@ -80,31 +79,26 @@ static void full_nodes_evict_a_third(void **state)
 static void kept_keys_need_room(void **state)
 {
     (void)state;
-    have(40, 40, true);
+    have(40, 40);
     assert_int_equal(foresee(NODES, false), COST_NOTHING);
     assert_int_equal(foresee(NODES, true), COST_KEPT);
-    have(40, 40, false);
-    assert_int_equal(foresee(NODES, false), COST_KEPT);
     assert_non_null(strstr(said, "raise keep-memory"));
-    have(60, 60, true);
+    have(60, 60);
     assert_int_equal(foresee(NODES, false), COST_KEPT);
     assert_non_null(strstr(said, "raise maxmemory"));
-    have(10, 10, false);
-    before[0].unpacked = 10;
-    assert_int_equal(foresee(NODES, false), COST_KEPT); /* the others do not pack */
 }
 
 static void kept_keys_need_time_and_a_recipient(void **state)
 {
     (void)state;
-    have(50, 1, true);
+    have(50, 1);
     before[0].drain_timeout_s = 2;
     assert_int_equal(foresee(NODES, true), COST_NOTHING);
     before[0].unpacked = 16; /* values are sent plain */
     assert_int_equal(foresee(NODES, true), COST_TIME);
-    before[0].asks_for_room = false;
+    before[0].unevictable = 40 * MIB;
     assert_int_equal(foresee(NODES, true), COST_KEPT);
-    have(50, 1, true);
+    have(50, 1);
     assert_int_equal(foresee(1, false), COST_KEPT);
     before[0].saves = true;
     assert_int_equal(foresee(1, false), COST_NOTHING);
@@ -115,7 +109,7 @@ static void kept_keys_need_time_and_a_recipient(void **state)
 static void a_drain_that_extends_has_time(void **state)
 {
     (void)state;
-    have(50, 10, true);
+    have(50, 10);
     before[0].drain_extends = true;
     assert_true(share_extra_seconds(&(struct holdings){before, NODES}, &members[0]) == 0);
     before[0].handover_rate = MIB / 16;
@@ -124,14 +118,14 @@ static void a_drain_that_extends_has_time(void **state)
     assert_false(was_lost(NODES, 400));
     after[1].pulls_given_up = 170;
     assert_true(was_lost(NODES, 400));
-    after[1].pulls_given_up = -1; /* an older node */
+    after[1].pulls_given_up = -1; /* a node of 0.4.0 */
     assert_true(was_lost(NODES, 400));
 }
 
 static void a_loss_is_never_silent(void **state)
 {
     (void)state;
-    have(50, 10, false);
+    have(50, 10);
     before[0].lost = 7; /* an earlier loss */
     after[0].run_id[0] = '2';
     assert_false(was_lost(NODES, 1));
@@ -139,7 +133,7 @@ static void a_loss_is_never_silent(void **state)
     after[0].lost = 7;
     assert_true(was_lost(NODES, 1));
     assert_non_null(strstr(said, "7 keys were lost"));
-    have(50, 10, true);
+    have(50, 10);
     after[0].unevictable_keys /= 2;
     assert_true(was_lost(NODES, TIMEOUT_S));
     assert_false(was_lost(NODES, 1)); /* clients may have deleted them */
@@ -153,13 +147,13 @@ static void a_loss_is_never_silent(void **state)
 static void keys_may_have_moved_to_a_node_that_was_not_asked(void **state)
 {
     (void)state;
-    have(50, 10, true);
+    have(50, 10);
     before[2] = after[2] = (struct holding){.member = &members[2]};
     after[0].unevictable_keys /= 2;
     assert_false(was_lost(NODES, 1));
     assert_string_equal(said, "");
 
-    have(50, 10, true);
+    have(50, 10);
     before[0].misses_members = true;
     after[0].unevictable_keys /= 2;
     assert_false(was_lost(2, 1));
@@ -169,7 +163,7 @@ static void keys_may_have_moved_to_a_node_that_was_not_asked(void **state)
 static void new_keys_do_not_hide_a_loss(void **state)
 {
     (void)state;
-    have(50, 10, true);
+    have(50, 10);
     after[1].unevictable_keys += 5;
     assert_false(was_lost(NODES, 1));
     assert_true(was_lost(NODES, TIMEOUT_S));
@@ -189,7 +183,7 @@ static void a_file_counts_only_when_it_was_read(void **state)
     static const struct listed_member failed = {.host = "b", .slots = 5461, .flags = "master,fail"};
 
     (void)state;
-    have(50, 10, true);
+    have(50, 10);
     before[0].saves = true;
     after[0] = (struct holding){.member = &members[0]};
     before[1] = after[1] = (struct holding){.member = &failed};
