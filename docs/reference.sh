@@ -46,6 +46,16 @@ rows()
     }' "$1"
 }
 
+# The options of the appendix: sizes of tables and queues, and timings that hardly anybody has to change.
+THRESHOLDS='acllog-max-len tls-session-cache-size tls-session-cache-timeout shadow-items hz active-expire-effort
+client-multi-limit client-multi-bytes-limit client-watch-limit watch-limit blocked-keys-limit memcache-detail-prefixes
+push-queue-limit pubsub-max-subscriptions pubsub-max-memory tracking-table-max-keys tracking-table-max-memory
+tracking-max-prefixes lease-default-ms lease-min-ms herd-waiters-max herd-waiters-per-key herd-negative-max-items
+herd-negative-max-ms slowlog-max-len hotkeys-sampling-percentage hotkeys-window-seconds cluster-calls-max
+cluster-link-buffer cluster-links-max cluster-strangers-max cluster-guests-max origin-queue-limit
+origin-write-queue-limit origin-breaker-failures origin-breaker-open-ms origin-retry-base-ms origin-retry-max-ms
+origin-retry-after-max-ms'
+
 options()
 {
     cat <<'EOF'
@@ -57,7 +67,7 @@ Sizes can end in `k`, `m`, `g` and `t` (powers of 1000), or in `kb`, `mb`, `gb` 
 
 <!-- `make docs` writes this page from server/options/options.def. -->
 EOF
-    rows server/options/options.def | awk -F'\t' '
+    rows server/options/options.def | awk -F'\t' -v thresholds="$(echo "$THRESHOLDS" | tr '\n' ' ')" '
     BEGIN {
         more["TLS"] = "SECURITY.md#tls"; more["Memory"] = "MEMORY.md"; more["Scripts"] = "REDIS.md#scripts-and-functions"
         more["Publish, subscribe, tracking"] = "REDIS.md#pubsub-keyspace-events-and-tracking"
@@ -124,8 +134,12 @@ EOF
         for (l = 1; l <= len; l++)
             if (l in group)
                 title(group[l])
+            else if (index(" " thresholds, " " name[l] " "))
+                appendix = appendix row[name[l]] "\n"
             else if (name[l] in row)
                 print row[name[l]]
+        title("Appendix: thresholds")
+        printf "%s", appendix
     }'
 }
 
