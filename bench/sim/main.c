@@ -160,7 +160,6 @@ static struct sim_run_options run_options(const struct sim_options *o, const str
                                   .warm_up = o->warm_up >= 0 ? o->warm_up
                                              : is_cold       ? 0
                                                              : .5,
-                                  .as_served = o->as_served,
                                   .threads = o->threads,
                                   .quiet = o->trace.quiet};
 

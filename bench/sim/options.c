@@ -65,8 +65,6 @@ static const char help[] =
     "  --packed R        simulate a cache in which each item takes only the share R of its size, as with\n"
     "                    corrald's option pack. 'corral pack-try' says what share to expect (1, or what\n"
     "                    'corral record' has measured)\n"
-    "  --as-served       remember evicted keys by a short hash, as a node does. This is slower, and the\n"
-    "                    result is nearly always the same\n"
     "  --quiet           print no progress\n"
     "  --help            print this text\n"
     "\n"
@@ -442,7 +440,6 @@ static bool add_defaults(struct sim_options *o)
         o->compares_traces |= is_directory(o->paths[i]);
     if (o->compares_traces) {
         o->has_sizes = true;
-        o->as_served = true; /* so that time and memory are those of the server's code */
         return (o->policy_count > 0 || add_served_policies(o)) &&
                (o->size_count > 0 || parse_sizes(o, "1%,3%,10%,30%"));
     }
@@ -465,10 +462,8 @@ bool sim_options_read(struct sim_options *o, int argc, char **argv)
             o->trace.quiet = true;
             continue;
         }
-        if (strcmp(argv[i], "--as-served") == 0) {
-            o->as_served = true;
+        if (strcmp(argv[i], "--as-served") == 0)
             continue;
-        }
         snprintf(name, sizeof(name), "%.*s", (int)strcspn(argv[i], "="), argv[i]);
         if (!is_option(name))
             return false;

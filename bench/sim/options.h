@@ -23,7 +23,6 @@ struct sim_options {
     bool has_sizes;    /* they are from --sizes or --maxmemory, and not the default */
     bool of_maxmemory; /* they are from --maxmemory */
     const char *by, *out;
-    bool as_served;
     double packed, warm_up; /* see run.h. Negative: as the trace suggests */
     unsigned threads;
     char **paths;

@@ -1,16 +1,112 @@
-/* replay.c - sends requests to any policy. replay_host.h does most of the work. */
+/* replay.c - sends requests to any policy.
+ *
+ * The simulation of a large cache would mostly wait for memory. But a trace contains the next keys, so their
+ * data can be prefetched. */
 #include "bench/sim/replay_host.h"
 #include "server/evict/evict_cost.h"
+#include "server/evict/evict_list.h"
 
-/* With replay_auto, the next policy may need the hits. Therefore they are counted for every policy. */
-static bool ask(struct replay *r, uint32_t key, uint32_t weight)
+void replay_leave(struct replay *r, uint32_t key, enum evict_reason why)
+{
+    uint32_t weight = host_weight(r, key);
+
+    CHECK(r->state[key] & REPLAY_RESIDENT);
+    r->type->gone(r->policy, key, host_hash(r, key), weight, host_queue_of(r, key), why);
+    if (r->links != NULL)
+        host_dequeue(r, key);
+    if (r->residents != NULL) {
+        uint32_t last = r->residents[--r->resident_count];
+
+        r->residents[r->place[key]] = last;
+        r->place[last] = r->place[key];
+    }
+    r->held -= weight;
+    r->state[key] = 0;
+}
+
+static inline void make_room(struct replay *r, uint32_t weight)
+{
+    while (r->held + weight > r->capacity) {
+        evict_id id = r->type->victim(r->policy);
+
+        CHECK(id != EVICT_NOBODY);
+        replay_leave(r, id, EVICT_EVICTED);
+        r->evicted++;
+        if (r->watcher != NULL)
+            r->watcher(r->watcher_arg, id);
+    }
+}
+
+static __attribute__((flatten)) void enter(struct replay *r, uint32_t key, uint32_t weight)
+{
+    uint64_t hash = host_hash(r, key);
+    unsigned queue = r->type->arriving(r->policy, hash, weight);
+
+    make_room(r, weight);
+    r->state[key] = REPLAY_RESIDENT;
+    if (r->weights != NULL)
+        r->weights[key] = weight;
+    if (r->links != NULL)
+        host_enqueue(r, key, queue);
+    if (r->residents != NULL) {
+        r->place[key] = r->resident_count;
+        r->residents[r->resident_count++] = key;
+    }
+    r->held += weight;
+    r->type->admitted(r->policy, key, hash, weight, queue);
+}
+
+static void resize(struct replay *r, uint32_t key, uint32_t weight)
+{
+    uint32_t before = r->weights[key];
+
+    r->weights[key] = weight;
+    r->held = r->held - before + weight;
+    if (r->type->resized != NULL)
+        r->type->resized(r->policy, key, before, weight, host_queue_of(r, key));
+    make_room(r, 0);
+}
+
+/* Returns true on a hit. With replay_auto, the next policy may need the hits. Therefore they are counted for
+ * each of its policies. */
+static inline bool ask(struct replay *r, uint32_t key, uint32_t weight)
 {
     uint8_t state = r->state[key];
 
-    if (r->autos != NULL && !r->type->wants_hits && (state & REPLAY_RESIDENT) != 0 &&
-        (state & REPLAY_HITS) < EVICT_HITS_MAX)
-        r->state[key] = (uint8_t)(state + 1);
-    return replay_ask(r, r->type, key, weight, r->weights != NULL);
+    if ((state & REPLAY_RESIDENT) == 0) {
+        if (weight <= r->capacity)
+            enter(r, key, weight);
+        return false;
+    }
+    if (r->type->wants_hits || r->autos != NULL)
+        r->state[key] = (uint8_t)(state + ((state & REPLAY_HITS) < EVICT_HITS_MAX));
+    if (r->type->touched != NULL)
+        r->type->touched(r->policy, key);
+    if (r->weights != NULL && r->weights[key] != weight)
+        resize(r, key, weight);
+    return true;
+}
+
+/* Prefetches in two steps: first the data of a key that comes later, and when it has arrived, the neighbours
+ * in its list and its ghost. If a node contains no links, the addresses are wrong, but this is harmless. */
+void replay_expect(const struct replay *r, const uint32_t *keys)
+{
+    enum { FEW_KEYS = 1 << 18 }; /* their ghosts stay in the CPU's cache */
+    uint32_t far = keys[REPLAY_AHEAD], near = keys[REPLAY_AHEAD / 2];
+    const uint64_t *nodes = r->host.nodes;
+
+    __builtin_prefetch(&r->state[far]);
+    if (r->weights != NULL)
+        __builtin_prefetch(&r->weights[far]);
+    if (r->links != NULL)
+        __builtin_prefetch(&r->links[far]);
+    if (nodes != NULL) {
+        __builtin_prefetch(&nodes[far]);
+        __builtin_prefetch(&nodes[node_prev(nodes, near)]);
+        __builtin_prefetch(&nodes[node_next(nodes, near)]);
+    }
+    if (r->type->expects != NULL && r->unique > FEW_KEYS && r->state[near] == 0)
+        r->type->expects(r->policy, host_hash(r, near));
 }
 
 bool replay_get(struct replay *r, uint32_t key, uint32_t weight)
@@ -60,15 +156,16 @@ void replay_set_cost(struct replay *r, uint32_t key, uint64_t cost)
 uint64_t replay_many(struct replay *r, const uint32_t *keys, const uint32_t *sizes, size_t n,
                      uint64_t *missed_bytes)
 {
-    bool weighted = r->weights != NULL;
     uint64_t misses = 0;
 
-    if (r->compiled != NULL)
-        return r->compiled->many(r, keys, sizes, n, weighted, missed_bytes);
     for (size_t i = 0; i < n; i++) {
         uint32_t size = sizes != NULL ? sizes[i] : 0;
-        bool hit = replay_get(r, keys[i], weighted ? size : 1);
+        bool hit;
 
+        if (i + REPLAY_AHEAD < n)
+            replay_expect(r, keys + i);
+        hit =
+            r->autos != NULL ? replay_get(r, keys[i], size) : ask(r, keys[i], r->weights != NULL ? size : 1);
         misses += !hit;
         *missed_bytes += hit ? 0 : size;
     }
@@ -103,7 +200,7 @@ bool replay_drop(struct replay *r, uint32_t key)
         shadows_dropped(r->shadows, host_hash(r, key));
     if (!replay_holds(r, key))
         return false;
-    replay_leave(r, r->type, key, EVICT_INVALIDATED);
+    replay_leave(r, key, EVICT_INVALIDATED);
     return true;
 }
 
@@ -111,7 +208,7 @@ void replay_set_capacity(struct replay *r, uint64_t capacity)
 {
     r->capacity = capacity;
     evict_set_capacity(r->type, r->policy, capacity);
-    replay_make_room(r, r->type, 0);
+    make_room(r, 0);
     replay_set_shadow_capacities(r);
 }
 
@@ -165,14 +262,8 @@ uint32_t replay_next_use(const void *ctx, evict_id id)
     return r->next_use[id];
 }
 
-bool replay_is_compiled(const struct replay *r)
-{
-    return r->compiled != NULL;
-}
-
 void replay_set_hashes(struct replay *r, const uint64_t *hashes)
 {
-    CHECK(r->compiled == NULL);
     r->hashes = hashes;
 }
 

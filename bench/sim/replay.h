@@ -15,10 +15,7 @@ enum {
     REPLAY_WEIGHTS = 1, /* without this flag, every weight is 1 */
     REPLAY_FUTURE = 2,  /* the caller will call replay_know() */
     REPLAY_EXPIRY = 4,  /* the caller will call replay_set_expiry() */
-    REPLAY_COSTS = 16,  /* the caller will call replay_set_cost() */
-    /* Uses the policy that is compiled into its own loop, with ghost lists by key instead of fingerprints, if
-     * the program contains it. Cannot be combined with replay_set_hashes(). */
-    REPLAY_COMPILED = 8
+    REPLAY_COSTS = 8,   /* the caller will call replay_set_cost() */
 };
 
 /* Use this as the type to simulate allkeys-auto, which chooses between several policies. */
@@ -29,7 +26,9 @@ enum { REPLAY_SHADOW_ITEMS = 2048 }; /* the default of the option shadow-items *
 struct replay *replay_new(const struct evict_type *type, uint64_t capacity, uint32_t unique, uint64_t seed,
                           unsigned with);
 void replay_free(struct replay **);
-bool replay_is_compiled(const struct replay *); /* see REPLAY_COMPILED */
+/* Prefetches data for the next requests. `keys` begins with the current key, and has REPLAY_AHEAD more. */
+enum { REPLAY_AHEAD = 16 };
+void replay_expect(const struct replay *, const uint32_t *keys);
 /* Requests a key, and stores it on a miss. Returns true on a hit. An item that weighs more than the capacity
  * is never stored. If a hit has another weight, the item changes its size. */
 bool replay_get(struct replay *, uint32_t key, uint32_t weight);

@@ -1,40 +1,9 @@
 /* replay_make.c - creates a replay: allocates the arrays that the policy needs, and sets the functions that
  * it can call. */
 #include "bench/sim/replay_host.h"
-#include "server/evict/policies.h"
-
-#include <stdlib.h>
-#include <string.h>
-#include <sys/mman.h>
+#include "server/base/pages.h"
 
 const struct evict_type replay_auto = {.name = "auto"};
-
-/* The compiled policies. The simulator contains all of them, but a test may contain none, so the symbols are
- * weak. */
-#define EVICT_POLICY(name, help)                                                                             \
-    extern const struct replay_compiled replay_compiled_##name __attribute__((weak));
-#include "server/evict/policies.def"
-#undef EVICT_POLICY
-
-static const struct {
-    const struct evict_type *type;
-    const struct replay_compiled *compiled;
-} compiled[] = {
-#define EVICT_POLICY(name, help) {&evict_##name, &replay_compiled_##name},
-#include "server/evict/policies.def"
-#undef EVICT_POLICY
-};
-
-/* Compares the functions, because a policy with other parameters is a copy of its type. */
-static const struct replay_compiled *find_compiled(const struct evict_type *type)
-{
-    for (size_t i = 0; i < sizeof(compiled) / sizeof(compiled[0]); i++)
-        if (compiled[i].type->victim == type->victim && compiled[i].type->begin == type->begin)
-            return compiled[i].compiled;
-    return NULL;
-}
-
-_Thread_local struct replay *replay_being_made;
 
 static evict_id call_oldest(void *ctx, unsigned queue)
 {
@@ -81,32 +50,6 @@ static evict_id call_any(void *ctx, uint64_t rng)
     return host_any(ctx, rng);
 }
 
-/* Allocates memory that is set to zero. Large arrays use huge pages if the kernel has some, because these
- * make address translation faster. */
-static void *make_array(size_t count, size_t size)
-{
-    enum { HUGE = 1 << 21 };
-    size_t bytes = (count * size + HUGE - 1) & ~(size_t)(HUGE - 1);
-    void *at;
-
-    if (count * size < HUGE)
-        return calloc(count, size);
-    at = aligned_alloc(HUGE, bytes);
-    if (at == NULL)
-        return NULL;
-    madvise(at, bytes, MADV_HUGEPAGE);
-    memset(at, 0, bytes);
-    return at;
-}
-
-uint32_t *replay_new_ghost_array(void)
-{
-    struct replay *r = replay_being_made;
-
-    CHECK(r != NULL && r->ghost_lists < REPLAY_GHOST_LISTS_MAX);
-    return r->ghosts[r->ghost_lists++] = make_array((size_t)r->unique + 1, sizeof(uint32_t));
-}
-
 static bool make_arrays(struct replay *r, const struct evict_type *type, unsigned with)
 {
     bool is_auto = type == &replay_auto, picks_any = type->queues == 0 && !type->linked && !is_auto;
@@ -121,21 +64,15 @@ static bool make_arrays(struct replay *r, const struct evict_type *type, unsigne
         {(with & REPLAY_COSTS) != 0, (void **)&r->costs, sizeof(r->costs[0])},
         {(with & REPLAY_EXPIRY) != 0, (void **)&r->expires, sizeof(r->expires[0])},
         {type->queues > 0 || is_auto, (void **)&r->links, sizeof(r->links[0])},
+        {type->linked || is_auto, (void **)&r->host.nodes, sizeof(r->host.nodes[0])},
         {picks_any, (void **)&r->residents, sizeof(r->residents[0])},
         {picks_any, (void **)&r->place, sizeof(r->place[0])},
     };
 
     for (size_t i = 0; i < sizeof(arrays) / sizeof(arrays[0]); i++)
-        if (arrays[i].wanted && (*arrays[i].at = make_array((size_t)r->unique + 1, arrays[i].size)) == NULL)
+        if (arrays[i].wanted &&
+            (*arrays[i].at = pages_calloc_huge(((size_t)r->unique + 1) * arrays[i].size)) == NULL)
             return false;
-    if (type->linked || is_auto) {
-        size_t marks = r->compiled != NULL ? ((size_t)r->unique / 64 + 1) * 64 : 0;
-        size_t nodes = ((size_t)r->unique + 1) * sizeof(r->host.nodes[0]);
-
-        if ((r->nodes_block = make_array(marks + nodes, 1)) == NULL)
-            return false;
-        r->host.nodes = (uint64_t *)(void *)(r->nodes_block + marks);
-    }
     return true;
 }
 
@@ -144,12 +81,10 @@ struct replay *replay_new(const struct evict_type *type, uint64_t capacity, uint
 {
     struct replay *r = calloc(1, sizeof(*r));
     struct evict_config config = {.capacity = capacity, .seed = seed};
-    struct evict_type made;
 
     if (r == NULL)
         return NULL;
-    r->compiled = (with & REPLAY_COMPILED) != 0 ? find_compiled(type) : NULL;
-    r->type = r->compiled != NULL ? r->compiled->type : type;
+    r->type = type;
     r->capacity = capacity;
     r->unique = unique;
     r->host = (struct evict_host){.ctx = r,
@@ -162,20 +97,10 @@ struct replay *replay_new(const struct evict_type *type, uint64_t capacity, uint
                                   .cost = call_cost,
                                   .hash = call_hash,
                                   .any = call_any};
-    if (!make_arrays(r, type, with) || (type == &replay_auto && !replay_make_auto(r, seed)))
-        goto fail;
-    made = *r->type;
-    if (r->compiled != NULL)
-        made.parameters = type->parameters;
-    replay_being_made = r;
-    r->policy = evict_new(&made, &r->host, &config);
-    replay_being_made = NULL;
-    if (r->policy == NULL)
-        goto fail;
+    if (!make_arrays(r, type, with) || (type == &replay_auto && !replay_make_auto(r, seed)) ||
+        (r->policy = evict_new(r->type, &r->host, &config)) == NULL)
+        replay_free(&r);
     return r;
-fail:
-    replay_free(&r);
-    return NULL;
 }
 
 void replay_free(struct replay **rp)
@@ -188,7 +113,7 @@ void replay_free(struct replay **rp)
         evict_free(r->type, &r->policy);
     auto_free(&r->autos);
     shadows_free(&r->shadows);
-    free(r->nodes_block);
+    free(r->host.nodes);
     free(r->state);
     free(r->weights);
     free(r->next_use);
@@ -196,8 +121,6 @@ void replay_free(struct replay **rp)
     free(r->costs);
     free(r->links);
     free(r->residents);
-    for (unsigned i = 0; i < r->ghost_lists; i++)
-        free(r->ghosts[i]);
     free(r->place);
     free(r);
     *rp = NULL;

@@ -217,6 +217,8 @@ static void one_request(struct pass *p, uint64_t i)
     const struct sim_trace *t = p->run->trace;
     uint32_t key = t->keys[i];
 
+    if (i + REPLAY_AHEAD < t->requests)
+        replay_expect(p->replay, t->keys + i);
     if (p->wheel != NULL && (!p->wheel->started || t->times[i] != p->wheel->swept))
         wheel_sweep(p->wheel, p->replay, t->times[i], p->gone);
     if (p->wheel != NULL)
@@ -251,8 +253,7 @@ static bool pass_init(struct pass *p)
                                        t->sample +
                                    .5);
     unsigned with = (o->by_bytes ? REPLAY_WEIGHTS : 0) | (t->next != NULL ? REPLAY_FUTURE : 0) |
-                    (t->ttls != NULL ? REPLAY_EXPIRY : 0) | (t->costs != NULL ? REPLAY_COSTS : 0) |
-                    (o->as_served ? 0 : REPLAY_COMPILED);
+                    (t->ttls != NULL ? REPLAY_EXPIRY : 0) | (t->costs != NULL ? REPLAY_COSTS : 0);
 
     if (p->optimal)
         return (p->optimum = optimum_new(t->requests, capacity)) != NULL;
@@ -437,7 +438,7 @@ static void run_cell(struct run *run, struct cell *cell)
     conclude(&p, from, full);
     if (run->options.packed_power > 0 && run->count == 1)
         measure_packing(&p);
-    if (run->options.as_served && !knows)
+    if (!knows)
         cell->metadata_bytes = replay_metadata_bytes(p.replay, cell->items);
     cell->done = true;
     pass_free(&p);
@@ -543,6 +544,12 @@ void sim_run(const struct sim_trace *trace, struct cell *cells, unsigned count,
     free(run.order);
 }
 
+/* Without evictions, only the first reads are uncertain. Once LRU is full, its history does not matter. */
+static bool depends_on_history(const struct cell *c)
+{
+    return c->evicted > 0 && strcmp(c->type->name, "lru") != 0;
+}
+
 /* Each doubling of the history removes about half of the excess misses. So what the last doubling has saved
  * is about what all further ones would save together. */
 void sim_check_history(const struct sim_trace *trace, struct cell *const *cells, unsigned count,
@@ -550,21 +557,22 @@ void sim_check_history(const struct sim_trace *trace, struct cell *const *cells,
 {
     struct cell *again = options->warm_up > 0 ? calloc(count, sizeof(again[0])) : NULL;
     struct sim_run_options shorter = *options;
+    unsigned n = 0;
 
     if (again == NULL)
         return;
     shorter.skip = fmin((1 + options->warm_up) / 4, options->warm_up * .75);
     for (unsigned i = 0; i < count; i++)
-        again[i] = (struct cell){.type = cells[i]->type, .capacity = cells[i]->capacity};
-    sim_run(trace, again, count, &shorter);
-    for (unsigned i = 0; i < count; i++) {
+        if (depends_on_history(cells[i]))
+            again[n++] = (struct cell){.type = cells[i]->type, .capacity = cells[i]->capacity};
+    sim_run(trace, again, n, &shorter);
+    for (unsigned i = count; i-- > 0;) {
         struct cell *c = cells[i];
-        double saved = again[i].done ? fmin(again[i].ratio[MISSES] - c->ratio[MISSES], c->ratio[MISSES]) : 0;
+        double saved;
 
-        /* Without evictions, only the first reads are uncertain. Once LRU is full, its history does not
-         * matter. */
-        if (c->evicted == 0 || strcmp(c->type->name, "lru") == 0)
+        if (!depends_on_history(c) || !again[--n].done)
             continue;
+        saved = fmin(again[n].ratio[MISSES] - c->ratio[MISSES], c->ratio[MISSES]);
         c->uncertainty = fmax(c->uncertainty, saved);
         c->late_uncertainty = fmax(c->late_uncertainty, saved);
     }

@@ -17,9 +17,8 @@ struct cell {
     uint64_t miss_cost;              /* costs from the trace */
     /* corrected if only a sample of the keys was simulated. ORIGIN_WORK is 0 without costs */
     double ratio[MEASURES];
-    double error[MEASURES]; /* for a sample: 1.96 standard errors, otherwise 0 */
-    /* The memory of the policy at the end. It is only known with as_served. */
-    uint64_t metadata_bytes;
+    double error[MEASURES];  /* for a sample: 1.96 standard errors, otherwise 0 */
+    uint64_t metadata_bytes; /* the memory of the policy at the end */
     /* The part of the miss ratio that a cache with a longer history might not have, see run.c. */
     double uncertainty;
     double late_uncertainty; /* the same for the second half of the trace, even without a warm-up */
@@ -38,9 +37,6 @@ struct sim_run_options {
     double packed_power;
     double warm_up; /* the share of the requests at the beginning that is not counted */
     double skip;    /* the share of the requests at the beginning that is left out altogether */
-    /* use the same code as the server, with fingerprints in the ghost lists. Otherwise, use compiled
-     * policies */
-    bool as_served;
     unsigned threads;
     bool quiet;
 };

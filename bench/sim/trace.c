@@ -10,6 +10,7 @@
 #include "bench/sim/time_unit.h"
 #include "bench/sim/trace.h"
 #include "server/base/escape.h"
+#include "server/base/pages.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -24,6 +25,15 @@ struct known {
     uint32_t size, largest, ttl, cost;
     uint32_t reads;
 };
+
+struct __attribute__((packed)) slot {
+    uint64_t hash;
+    uint32_t key; /* its number, or 0 if the slot is free */
+};
+
+/* The data of the keys is prefetched this many requests ahead, because it rarely fits into the CPU's cache.
+ */
+enum { AHEAD = 32 };
 
 enum { KEYS, SIZES, OPS, TIMES, TTLS, COSTS, PACKED, NEXT, PARTS };
 static const uint8_t widths[PARTS] = {4, 4, 1, 8, 4, 4, 1, 4};
@@ -43,8 +53,7 @@ struct loading {
     struct column_store parts[PARTS];
     const struct sim_trace_options *options;
     struct read_options read;
-    uint64_t *hashes; /* by slot. Together with `slots`, this is a hash table with open addressing */
-    uint32_t *slots;  /* the number of the key, or 0 if the slot is free */
+    struct slot *slots; /* a hash table with open addressing */
     size_t table_size;
     bool too_many;                 /* more keys than an evict_id can count */
     bool no_sizes;                 /* some sizes were invalid */
@@ -69,13 +78,18 @@ static double seconds(void)
     return (double)t.tv_sec + (double)t.tv_nsec * 1e-9;
 }
 
-static size_t slot_of(const uint64_t *hashes, const uint32_t *slots, size_t size, uint64_t hash)
+static size_t home_of(size_t size, uint64_t hash)
 {
-    size_t i = (hash * UINT64_C(0x9E3779B97F4A7C15)) >> 20 & (size - 1);
+    return (hash * UINT64_C(0x9E3779B97F4A7C15)) >> 20 & (size - 1);
+}
 
-    while (slots[i] != 0 && hashes[i] != hash)
+static struct slot *slot_of(struct slot *slots, size_t size, uint64_t hash)
+{
+    size_t i = home_of(size, hash);
+
+    while (slots[i].key != 0 && slots[i].hash != hash)
         i = (i + 1) & (size - 1);
-    return i;
+    return &slots[i];
 }
 
 /* Maximum load of the hash table, in tenths. */
@@ -85,36 +99,22 @@ enum { LOAD = 7 };
  * memory for `struct known` that its keys will need. */
 static uint64_t bytes_to_grow(size_t size)
 {
-    const uint64_t slot = sizeof(uint64_t) + sizeof(uint32_t);
-
-    return size * slot + size / 2 * slot + size * LOAD / 10 * sizeof(struct known);
+    return (size + size / 2) * sizeof(struct slot) + size * LOAD / 10 * sizeof(struct known);
 }
 
 static bool grow_table(struct loading *l)
 {
     size_t size = l->table_size == 0 ? 1 << 14 : l->table_size * 2;
-    uint64_t *hashes;
-    uint32_t *slots;
+    struct slot *slots;
 
     if (bytes_to_grow(size) > l->options->memory_max / PARTS_OF_MEMORY * (PARTS_OF_MEMORY - PARTS + 1))
         return false;
-    hashes = malloc(size * sizeof(hashes[0]));
-    slots = calloc(size, sizeof(slots[0]));
-    if (hashes == NULL || slots == NULL) {
-        free(hashes);
-        free(slots);
+    if ((slots = pages_calloc_huge(size * sizeof(slots[0]))) == NULL)
         return false;
-    }
     for (size_t i = 0; i < l->table_size; i++)
-        if (l->slots[i] != 0) {
-            size_t to = slot_of(hashes, slots, size, l->hashes[i]);
-
-            hashes[to] = l->hashes[i];
-            slots[to] = l->slots[i];
-        }
-    free(l->hashes);
+        if (l->slots[i].key != 0)
+            *slot_of(slots, size, l->slots[i].hash) = l->slots[i];
     free(l->slots);
-    l->hashes = hashes;
     l->slots = slots;
     l->table_size = size;
     return true;
@@ -123,19 +123,18 @@ static bool grow_table(struct loading *l)
 /* Returns the number of a key, or 0 if there is not enough memory. */
 static uint32_t number_of(struct loading *l, uint64_t hash)
 {
-    size_t i;
+    struct slot *slot;
 
     if ((size_t)l->trace.unique * 10 >= l->table_size * LOAD && !grow_table(l))
         return 0;
-    i = slot_of(l->hashes, l->slots, l->table_size, hash);
-    if (l->slots[i] != 0)
-        return l->slots[i];
+    slot = slot_of(l->slots, l->table_size, hash);
+    if (slot->key != 0)
+        return slot->key;
     if (l->trace.unique + 1 >= 1u << 28) { /* the limit of an evict_id */
         l->too_many = true;
         return 0;
     }
-    l->hashes[i] = hash;
-    l->slots[i] = ++l->trace.unique;
+    *slot = (struct slot){hash, ++l->trace.unique};
     return l->trace.unique;
 }
 
@@ -167,6 +166,8 @@ static bool put_cost(struct loading *l, double cost)
     float rounded = (float)cost;
     uint32_t bits;
 
+    if (cost == 0)
+        return put(l, COSTS, 0);
     while (l->cost_scale < COST_SCALE_MAX &&
            fabs(cost * l->cost_scale - round(cost * l->cost_scale)) > cost * l->cost_scale * 1e-9)
         l->cost_scale *= 10;
@@ -229,10 +230,11 @@ static void say_progress(struct loading *l, const struct reader *r, const char *
         fprintf(stderr, ", %.0f %%, %.0f s left ", done * 100, (now - since) * (1 - done) / done);
 }
 
-static void complain_of_memory(const struct loading *l, const struct reader *r, const char *path)
+static void complain_of_memory(const struct loading *l, const struct reader *r, const char *path,
+                               uint64_t line)
 {
     fprintf(stderr, "corral-sim: %s:%llu: column %u: %s after %u distinct keys and %llu requests: ",
-            strcmp(path, "-") == 0 ? "stdin" : LOG_STRING(path), (unsigned long long)reader_line(r),
+            strcmp(path, "-") == 0 ? "stdin" : LOG_STRING(path), (unsigned long long)line,
             reader_key_column(r), l->too_many ? "too many keys" : "memory is short", l->trace.unique,
             (unsigned long long)l->trace.rows_all);
     if (!l->too_many)
@@ -310,11 +312,34 @@ static bool has_plausible_keys(const struct sim_trace *t, const struct reader *r
     return false;
 }
 
+/* Returns false if memory is short. */
+static bool read_requests(struct loading *l, struct reader *r, const char *path)
+{
+    double since = seconds();
+    struct request batch[AHEAD];
+    uint64_t lines[AHEAD];
+    unsigned n;
+
+    do {
+        if (l->trace.rows_all % 65536 < AHEAD)
+            say_progress(l, r, path, since);
+        for (n = 0; n < AHEAD && reader_next(r, &batch[n]); n++) {
+            lines[n] = reader_line(r);
+            if (l->slots != NULL)
+                __builtin_prefetch(&l->slots[home_of(l->table_size, batch[n].key)]);
+        }
+        for (unsigned i = 0; i < n; i++)
+            if (!keep_if_sampled(l, &batch[i])) {
+                complain_of_memory(l, r, path, lines[i]);
+                return false;
+            }
+    } while (n == AHEAD);
+    return true;
+}
+
 static bool read_one(struct loading *l, const char *path, bool first)
 {
     struct reader *r = reader_open(path, &l->read);
-    double since = seconds();
-    struct request q;
     bool ok = r != NULL;
 
     if (!ok)
@@ -327,14 +352,8 @@ static bool read_one(struct loading *l, const char *path, bool first)
     } else {
         ok = fits_earlier_files(l, r, path);
     }
-    while (ok && reader_next(r, &q)) {
-        if (l->trace.rows_all % 65536 == 0)
-            say_progress(l, r, path, since);
-        ok = keep_if_sampled(l, &q);
-        if (!ok)
-            complain_of_memory(l, r, path);
-    }
-    ok = ok && !reader_failed(r) && has_plausible_keys(&l->trace, r, path) && note_time_unit(l, r, path);
+    ok = ok && read_requests(l, r, path) && !reader_failed(r) && has_plausible_keys(&l->trace, r, path) &&
+         note_time_unit(l, r, path);
     if (ok)
         note_times(l, r, path);
     l->no_sizes |= ok && !reader_has_sizes(r);
@@ -446,9 +465,26 @@ static void know_first_sizes(struct sim_trace *t, struct known *known)
              t->unique - count, median);
 }
 
+/* Nearly all keys have only a few reads. It is much faster to count those than to sort them. */
+static void sort_popularity(struct sim_trace *t)
+{
+    enum { FEW = 256 };
+    uint32_t keys_with[FEW] = {0}, n = 0;
+
+    for (uint32_t i = 0; i < t->unique; i++)
+        if (t->popularity[i] < FEW)
+            keys_with[t->popularity[i]]++;
+        else
+            t->popularity[n++] = t->popularity[i];
+    qsort(t->popularity, n, sizeof(t->popularity[0]), more_first);
+    for (uint32_t reads = FEW; reads-- > 0;)
+        while (keys_with[reads]-- > 0)
+            t->popularity[n++] = reads;
+}
+
 static bool know_all(struct sim_trace *t, bool has_urls)
 {
-    struct known *known = calloc((size_t)t->unique + 1, sizeof(known[0]));
+    struct known *known = pages_calloc_huge(((size_t)t->unique + 1) * sizeof(known[0]));
 
     if (known == NULL || (t->idle_reads = calloc((size_t)t->unique + 1, 1)) == NULL) {
         free(known);
@@ -460,8 +496,11 @@ static bool know_all(struct sim_trace *t, bool has_urls)
         know_first_sizes(t, known);
     for (unsigned step = 1; step <= SIM_STEPS; step++) {
         t->steps[step] = t->steps[step - 1];
-        for (uint64_t i = sim_step_begin(t, step - 1), end = sim_step_begin(t, step); i < end; i++)
+        for (uint64_t i = sim_step_begin(t, step - 1), end = sim_step_begin(t, step); i < end; i++) {
+            if (i + AHEAD < t->requests)
+                __builtin_prefetch(&known[t->keys[i + AHEAD]]);
             know(t, i, &known[t->keys[i]], &t->steps[step]);
+        }
     }
     t->reads = t->steps[SIM_STEPS].reads;
     for (uint32_t key = 1; key <= t->unique; key++) {
@@ -470,7 +509,7 @@ static bool know_all(struct sim_trace *t, bool has_urls)
             t->idle_reads[key] = known[key].reads < UINT8_MAX ? (uint8_t)known[key].reads : UINT8_MAX;
     }
     free(known);
-    qsort(t->popularity, t->unique, sizeof(t->popularity[0]), more_first);
+    sort_popularity(t);
     return true;
 }
 
@@ -603,7 +642,6 @@ static struct sim_trace *end_loading(struct loading *l, bool ok, const char *nam
                 o->sample < 1 ? " whose key is in the sample" : "");
         ok = false;
     }
-    free(l->hashes);
     free(l->slots);
     if (ok && !finish(l)) {
         fprintf(stderr,

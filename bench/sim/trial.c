@@ -66,7 +66,7 @@ static void request(struct trial *t, uint64_t rng)
     case 3: replay_set_expiry(r, key, b); break;
     case 4:
         if (replay_holds(r, key))
-            replay_leave(r, r->type, key, EVICT_REMOVED);
+            replay_leave(r, key, EVICT_REMOVED);
         else if (r->type->missed != NULL)
             r->type->missed(r->policy, t->hashes[key]);
         break;

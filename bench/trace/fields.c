@@ -72,9 +72,11 @@ unsigned fields_split(char *line, size_t len, char separator, struct field *fiel
             n++;
             continue;
         }
-        for (stop = at; stop < end && *stop != separator; stop++)
-            if (separator == ' ' && *stop == '\t')
-                break;
+        if (separator == ' ')
+            for (stop = at; stop < end && *stop != ' ' && *stop != '\t';)
+                stop++;
+        else if ((stop = memchr(at, separator, (size_t)(end - at))) == NULL)
+            stop = end;
         fields[n] = (struct field){at, (size_t)(stop - at)};
         while (fields[n].len > 0 && is_blank(at[fields[n].len - 1]))
             fields[n].len--;

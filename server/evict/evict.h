@@ -70,10 +70,7 @@ struct evict_host {
     uint64_t *nodes;
 };
 
-/* Policies call the host through these functions. A host may be compiled together with a policy, so that
- * the compiler can inline its functions. Such a host defines these functions itself
- * (bench/sim/replay_compiled.c). */
-#ifndef EVICT_HOST_INLINED
+/* Policies call the host through these functions. */
 static inline evict_id evict_host_oldest(const struct evict_host *host, unsigned queue)
 {
     return host->oldest(host->ctx, queue);
@@ -111,7 +108,6 @@ static inline evict_id evict_host_any(const struct evict_host *host, uint64_t rn
 {
     return host->any(host->ctx, rng);
 }
-#endif
 
 /* Each policy defines its own. It begins with the pointer `host`. */
 struct evict_policy;

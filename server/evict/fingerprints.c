@@ -22,17 +22,14 @@
  * If there are at most 448 entries of weight 1, each grain is one entry, and the order is exact. */
 #include "server/base/check.h"
 #include "server/base/pages.h"
+#include "server/evict/bucket.h"
 #include "server/evict/fingerprints.h"
 
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
-#ifdef __SSE2__
-#include <emmintrin.h>
-#endif
 
 enum {
-    SLOTS = 16,
     KEPT_BITS = 21,
     STAMP_BITS = 32 - KEPT_BITS,
     STAMPS = 1 << STAMP_BITS,
@@ -48,11 +45,6 @@ enum {
     FULL = 97,   /* with more entries than this percentage, a table is too small */
 };
 _Static_assert(AGE_FREE > EPOCHS && AGE_FREE + SWEEP + EPOCHS < STAMPS, "dead stamps stay dead until swept");
-
-struct bucket {
-    uint32_t entry[SLOTS];
-};
-_Static_assert(sizeof(struct bucket) == 64, "one cache line");
 
 struct table {
     struct bucket *buckets; /* NULL if there is no table */
@@ -93,45 +85,13 @@ static uint32_t age_of(const struct fingerprints *p, const struct table *t, uint
     return ((uint32_t)p->newest - t->born - entry) % STAMPS;
 }
 
-#ifdef __SSE2__
-static inline __m128i four_near(const uint32_t *entries, uint32_t from, uint32_t bits, uint32_t limit)
-{
-    __m128i four = _mm_loadu_si128((const __m128i *)(const void *)entries);
-    __m128i distance =
-        _mm_and_si128(_mm_sub_epi32(_mm_set1_epi32((int)from), four), _mm_set1_epi32((int)bits));
-
-    return limit == 1 ? _mm_cmpeq_epi32(distance, _mm_setzero_si128())
-                      : _mm_cmplt_epi32(distance, _mm_set1_epi32((int)limit));
-}
-#endif
-
-/* Returns a mask of the slots for which these `bits` of `from - entry` are below `limit`. Unless `limit` is
- * 1, `bits` must not contain the highest bit. */
-static inline unsigned slots_near(const struct bucket *b, uint32_t from, uint32_t bits, uint32_t limit)
-{
-#ifdef __SSE2__
-    __m128i low =
-        _mm_packs_epi32(four_near(b->entry, from, bits, limit), four_near(b->entry + 4, from, bits, limit));
-    __m128i high = _mm_packs_epi32(four_near(b->entry + 8, from, bits, limit),
-                                   four_near(b->entry + 12, from, bits, limit));
-
-    return (unsigned)_mm_movemask_epi8(_mm_packs_epi16(low, high));
-#else
-    unsigned slots = 0;
-
-    for (unsigned i = 0; i < SLOTS; i++)
-        slots |= (unsigned)(((from - b->entry[i]) & bits) < limit) << i;
-    return slots;
-#endif
-}
-
 /* Returns a mask of the slots that contain valid entries. */
-static unsigned live_slots(const struct fingerprints *p, const struct table *t, const struct bucket *b)
+static inline unsigned live_slots(const struct fingerprints *p, const struct table *t, const struct bucket *b)
 {
     return slots_near(b, (uint32_t)p->newest - t->born, STAMPS - 1, (uint32_t)(p->newest - p->oldest) + 1);
 }
 
-static unsigned free_slots(const struct fingerprints *p, const struct table *t, const struct bucket *b)
+static inline unsigned free_slots(const struct fingerprints *p, const struct table *t, const struct bucket *b)
 {
     return ~live_slots(p, t, b) & ((1u << SLOTS) - 1);
 }
@@ -186,6 +146,18 @@ static unsigned oldest_slot(const struct fingerprints *p, const struct bucket *b
     return oldest;
 }
 
+/* Counts the bits of both masks at once. Without the instruction POPCNT, the builtin would call a function.
+ */
+static bool has_fewer_slots(unsigned a, unsigned b)
+{
+    uint32_t n = a << SLOTS | b;
+
+    n -= n >> 1 & 0x55555555;
+    n = (n & 0x33333333) + (n >> 2 & 0x33333333);
+    n = ((n + (n >> 4)) & 0x0f0f0f0f) * 0x101;
+    return n >> 24 < (n >> 8 & 0xff);
+}
+
 /* If there is no free place, this replaces the oldest entry of a bucket. The weight of the old entry still
  * counts until its epoch is dropped. */
 static void place(const struct fingerprints *p, uint64_t hash, unsigned tag)
@@ -194,18 +166,17 @@ static void place(const struct fingerprints *p, uint64_t hash, unsigned tag)
     uint32_t entry = print | tag << STAMP_BITS | stamp_aged(p, &p->tables[0], 0);
     struct bucket *a = first_bucket(&p->tables[0], hash), *b = other_bucket(&p->tables[0], a, entry);
     unsigned a_room = free_slots(p, &p->tables[0], a), b_room = free_slots(p, &p->tables[0], b);
+    bool fewer;
 
     if ((a_room | b_room) == 0 && (a_room = displace(p, a)) == 0 && (b_room = displace(p, b)) == 0)
         a_room = 1u << oldest_slot(p, a);
-    if (__builtin_popcount(a_room) >= __builtin_popcount(b_room))
-        a->entry[__builtin_ctz(a_room)] = entry;
-    else
-        b->entry[__builtin_ctz(b_room)] = entry;
+    fewer = has_fewer_slots(a_room, b_room);
+    (fewer ? b : a)->entry[__builtin_ctz(fewer ? b_room : a_room)] = entry;
 }
 
 /* Returns a mask with the slot of the print, or 0 if it is not in this bucket. */
-static unsigned find_in(const struct fingerprints *p, const struct table *t, const struct bucket *b,
-                        uint32_t print)
+static inline unsigned find_in(const struct fingerprints *p, const struct table *t, const struct bucket *b,
+                               uint32_t print)
 {
     unsigned found = slots_near(b, print | ~t->print_mask, t->print_mask, 1);
 
@@ -248,6 +219,14 @@ static void table_free(struct table *t)
     *t = (struct table){0};
 }
 
+/* Rule (3). The loop has no branch, so that the compiler can use vector instructions. */
+static void sweep(struct bucket *b, uint32_t newest_stamp, uint32_t age_max)
+{
+    for (unsigned i = 0; i < SLOTS; i++)
+        b->entry[i] = (newest_stamp - b->entry[i]) % STAMPS > age_max ? (newest_stamp - AGE_FREE) % STAMPS
+                                                                      : b->entry[i];
+}
+
 /* From now on, new entries get a new stamp. Stamps are reused after a while, so old ones would look new
  * again. Therefore, this also renews the stamps of some free places. */
 static void begin_epoch(struct fingerprints *p)
@@ -259,11 +238,8 @@ static void begin_epoch(struct fingerprints *p)
     if (p->tagged)
         p->began_at[p->newest % EPOCHS] = p->added;
     for (uint32_t left = t->count / SWEEP + 1; left > 0; left--) {
-        struct bucket *b = &t->buckets[p->sweep_next];
-
-        for (unsigned room = free_slots(p, t, b); room != 0; room &= room - 1)
-            b->entry[__builtin_ctz(room)] = stamp_aged(p, t, AGE_FREE);
-        p->sweep_next = (p->sweep_next + 1) % t->count;
+        sweep(&t->buckets[p->sweep_next], stamp_aged(p, t, 0), (uint32_t)(p->newest - p->oldest));
+        p->sweep_next = p->sweep_next + 1 < t->count ? p->sweep_next + 1 : 0;
     }
 }
 
@@ -416,7 +392,8 @@ void prints_add_tagged(struct fingerprints *p, uint64_t hash, uint32_t weight, u
 }
 
 /* Searches all tables. Returns the entry and sets *table, or returns NULL. */
-static inline uint32_t *find_anywhere(struct fingerprints *p, uint64_t hash, struct table **table)
+static inline __attribute__((always_inline)) uint32_t *find_anywhere(struct fingerprints *p, uint64_t hash,
+                                                                     struct table **table)
 {
     for (struct table *t = p->tables; t < p->tables + TABLES; t++) {
         uint32_t *entry = t->buckets != NULL ? find(p, t, hash) : NULL;

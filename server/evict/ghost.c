@@ -3,7 +3,11 @@
  *
  *   ring:  ... | print: 40  weight: 24 | hole | print weight | ...
  *              ^ first                                        ^ first + span
- *   table: linear probing; each cell contains a place in the ring + 1, or 0
+ *   table: buckets of 15 cells and a counter. A cell is 0, or | 1 | low bits of the print | place in the ring
+ * |
+ *
+ * If its bucket is full, an entry goes to the next one with a free cell. A bucket counts the entries that
+ * have passed it, so a search ends where this counter is 0.
  *
  * New entries are only added at one end. So the list is a FIFO with holes, and needs no links.
  * Rules:
@@ -16,6 +20,7 @@
  *
  * fingerprints.h needs half the memory, but it cannot find the oldest entry. */
 #include "server/base/check.h"
+#include "server/evict/bucket.h"
 #include "server/evict/ghost.h"
 
 #include <stdlib.h>
@@ -27,13 +32,15 @@
 #define WEIGHT_BITS 19
 #define HOLE        UINT64_C(0)
 
-enum { RING_MIN = 64, RING_MAX = 1 << 30, REBUILD_STEP = 128 };
+enum { RING_MIN = 64, RING_MAX = 1 << 30, REBUILD_STEP = 128, PREFETCH_AHEAD = 8 };
+enum { CELLS = SLOTS - 1, PASSED = CELLS, CELLS_USED = 12 };
 
 struct ring {
-    uint64_t *entries; /* `size` entries */
-    uint64_t *stamps;  /* `size` stamps for the entries, or NULL. Part of the same allocation */
-    uint32_t *table;   /* `table_size` cells. Part of the same allocation */
-    uint32_t size, table_size;
+    struct bucket *table; /* `buckets` buckets. The entries and stamps are part of the same allocation */
+    uint64_t *entries;    /* `size` entries */
+    uint64_t *stamps;     /* `size` stamps for the entries, or NULL */
+    uint32_t size, buckets;
+    uint32_t place_mask;  /* the bits of a cell that are its place */
     uint32_t first, span; /* the used part of the ring, including holes */
     uint32_t count;
     uint64_t weight;
@@ -69,14 +76,27 @@ static uint64_t entry_weight(uint64_t entry)
     return (code >> 5) << (code & 31);
 }
 
-static uint32_t home_of(const struct ring *r, uint64_t print)
+/* `print` may also be a whole hash or entry. */
+static struct bucket *home_of(const struct ring *r, uint64_t print)
 {
-    return (uint32_t)(((print >> (PRINT_BITS - 32) & UINT32_MAX) * r->table_size) >> 32);
+    return &r->table[((print >> (PRINT_BITS - 32) & UINT32_MAX) * r->buckets) >> 32];
 }
 
-static uint32_t next_in_table(const struct ring *r, uint32_t t)
+static struct bucket *next_bucket(const struct ring *r, struct bucket *b)
 {
-    return t + 1 == r->table_size ? 0 : t + 1;
+    return b + 1 == r->table + r->buckets ? r->table : b + 1;
+}
+
+/* The lowest bits of the print come first, because the highest ones are the same within a bucket. */
+static uint32_t cell_of(const struct ring *r, uint64_t print, uint32_t place)
+{
+    return UINT32_C(1) << 31 | (uint32_t)print * (r->place_mask + 1) | place;
+}
+
+/* Returns a mask of the cells that have these `bits` in common with `cell`. They must be the highest bits. */
+static inline unsigned cells_like(const struct bucket *b, uint32_t cell, uint32_t bits)
+{
+    return slots_near(b, cell | ~bits, bits, 1) & ((1u << CELLS) - 1);
 }
 
 static uint32_t ring_at(const struct ring *r, uint32_t offset)
@@ -86,51 +106,36 @@ static uint32_t ring_at(const struct ring *r, uint32_t offset)
     return i >= r->size ? i - r->size : i;
 }
 
-/* Returns the cell of the table that refers to this print, or table_size if there is none. */
-static uint32_t table_find(const struct ring *r, uint64_t print)
+/* Returns the place of the print in the ring, or `size` if it is not there. */
+static inline uint32_t table_find(const struct ring *r, uint64_t print)
 {
-    if (r->count == 0)
-        return r->table_size;
-    for (uint32_t t = home_of(r, print); r->table[t] != 0; t = next_in_table(r, t))
-        if ((r->entries[r->table[t] - 1] & PRINT_MASK) == print)
-            return t;
-    return r->table_size;
-}
+    struct bucket *b = r->count > 0 ? home_of(r, print) : NULL;
 
-static uint32_t table_find_place(const struct ring *r, uint32_t place)
-{
-    uint32_t t = home_of(r, r->entries[place] & PRINT_MASK);
+    for (uint32_t left = r->buckets; b != NULL && left > 0; left--) {
+        for (unsigned like = cells_like(b, cell_of(r, print, 0), ~r->place_mask); like != 0;
+             like &= like - 1) {
+            uint32_t place = b->entry[__builtin_ctz(like)] & r->place_mask;
 
-    while (r->table[t] != place + 1) {
-        CHECK(r->table[t] != 0);
-        t = next_in_table(r, t);
+            if ((r->entries[place] & PRINT_MASK) == print && r->entries[place] != HOLE)
+                return place;
+        }
+        b = b->entry[PASSED] > 0 ? next_bucket(r, b) : NULL;
     }
-    return t;
+    return r->size;
 }
 
-static void table_insert(struct ring *r, uint32_t place)
+/* Replaces the first cell `from` that comes behind the home of the print. Adds `passed` to the counters of
+ * the buckets before it. */
+static inline void table_replace(struct ring *r, uint64_t print, uint32_t from, uint32_t to, int passed)
 {
-    uint32_t t = home_of(r, r->entries[place] & PRINT_MASK);
+    struct bucket *b = home_of(r, print);
+    unsigned found;
 
-    while (r->table[t] != 0)
-        t = next_in_table(r, t);
-    r->table[t] = place + 1;
-}
-
-/* Empties cell t. Later entries of the same series move up to close the gap, unless this would put them
- * before their home. */
-static void table_remove(struct ring *r, uint32_t t)
-{
-    for (uint32_t u = next_in_table(r, t); r->table[u] != 0; u = next_in_table(r, u)) {
-        uint32_t home = home_of(r, r->entries[r->table[u] - 1] & PRINT_MASK);
-        bool stays = t < u ? home > t && home <= u : home > t || home <= u;
-
-        if (stays)
-            continue;
-        r->table[t] = r->table[u];
-        t = u;
+    for (uint32_t left = r->buckets; (found = cells_like(b, from, UINT32_MAX)) == 0; b = next_bucket(r, b)) {
+        CHECK(--left > 0);
+        b->entry[PASSED] += (uint32_t)passed;
     }
-    r->table[t] = 0;
+    b->entry[__builtin_ctz(found)] = to;
 }
 
 static void skip_holes(struct ring *r)
@@ -141,12 +146,14 @@ static void skip_holes(struct ring *r)
     }
 }
 
-static void forget(struct ring *r, uint32_t t)
+/* The old ring gets no new entries, so its table may go on pointing to holes. */
+static inline void forget(struct ghost *g, struct ring *r, uint32_t place)
 {
-    uint32_t place = r->table[t] - 1;
+    uint64_t entry = r->entries[place];
 
-    table_remove(r, t);
-    r->weight -= entry_weight(r->entries[place]);
+    if (r == &g->now)
+        table_replace(r, entry, cell_of(r, entry, place), 0, -1);
+    r->weight -= entry_weight(entry);
     r->entries[place] = HOLE;
     r->count--;
     skip_holes(r);
@@ -159,25 +166,26 @@ static bool ring_init(struct ring *r, uint64_t size, bool stamped)
 
     if (size > RING_MAX)
         return false;
-    /* at most 3/4 of the cells are used */
-    *r = (struct ring){.size = (uint32_t)size, .table_size = (uint32_t)(size + size / 3 + 1)};
-    r->entries = calloc(1, words * sizeof(r->entries[0]) + r->table_size * sizeof(r->table[0]));
-    if (r->entries == NULL)
+    *r = (struct ring){.size = (uint32_t)size,
+                       .buckets = (uint32_t)(size / CELLS_USED + 1),
+                       .place_mask = UINT32_MAX >> __builtin_clz((uint32_t)size - 1)};
+    r->table = calloc(1, r->buckets * sizeof(r->table[0]) + words * sizeof(r->entries[0]));
+    if (r->table == NULL)
         return false;
+    r->entries = (uint64_t *)(void *)(r->table + r->buckets);
     r->stamps = stamped ? r->entries + r->size : NULL;
-    r->table = (uint32_t *)(void *)(r->entries + words);
     return true;
 }
 
 /* Fills a place that the caller has added to the used part of the ring. */
-static void ring_put(struct ring *r, uint32_t place, uint64_t entry, uint64_t stamp)
+static inline void ring_put(struct ring *r, uint32_t place, uint64_t entry, uint64_t stamp)
 {
     r->entries[place] = entry;
     if (r->stamps != NULL)
         r->stamps[place] = stamp;
     r->weight += entry_weight(entry);
     r->count++;
-    table_insert(r, place);
+    table_replace(r, entry, 0, cell_of(r, entry, place), 1);
 }
 
 /* Moves the newest entries of the old ring to the oldest end of the new one, so that the order stays. */
@@ -185,21 +193,21 @@ static void continue_rebuild(struct ghost *g)
 {
     struct ring *old = &g->old, *now = &g->now;
 
-    if (old->entries == NULL)
-        return;
     for (unsigned i = 0; i < REBUILD_STEP && old->count > 0; i++) {
         uint32_t place = ring_at(old, --old->span);
 
+        if (place >= PREFETCH_AHEAD)
+            __builtin_prefetch(home_of(now, old->entries[place - PREFETCH_AHEAD]));
         if (old->entries[place] == HOLE)
             continue;
         CHECK(now->span < now->size);
         now->first = ring_at(now, now->size - 1);
         now->span++;
         ring_put(now, now->first, old->entries[place], g->stamped ? old->stamps[place] : 0);
-        forget(old, table_find_place(old, place));
+        forget(g, old, place);
     }
     if (old->count == 0) {
-        free(old->entries);
+        free(old->table);
         *old = (struct ring){0};
     }
 }
@@ -219,13 +227,13 @@ static bool begin_rebuild(struct ghost *g)
     return true;
 }
 
-/* Removes the entry of cell t. */
-static void remove_from(struct ghost *g, struct ring *r, uint32_t t)
+static void remove_from(struct ghost *g, struct ring *r, uint32_t place)
 {
-    forget(r, t);
+    forget(g, r, place);
     if (g->old.entries == NULL && g->now.size > RING_MIN && g->now.count < g->now.size / 4)
         (void)begin_rebuild(g); /* if this fails, the ring stays large */
-    continue_rebuild(g);
+    if (g->old.entries != NULL)
+        continue_rebuild(g);
 }
 
 struct ghost *ghost_new(void)
@@ -246,8 +254,8 @@ void ghost_free(struct ghost **gp)
 {
     if (*gp == NULL)
         return;
-    free((*gp)->now.entries);
-    free((*gp)->old.entries);
+    free((*gp)->now.table);
+    free((*gp)->old.table);
     free(*gp);
     *gp = NULL;
 }
@@ -259,10 +267,11 @@ static void push(struct ghost *g, uint64_t hash, uint32_t weight, uint64_t stamp
     if (r->span == r->size && !begin_rebuild(g)) {
         if (r->count == 0)
             return;
-        forget(r, table_find_place(r, r->first));
+        forget(g, r, r->first);
     }
     ring_put(r, ring_at(r, r->span++), entry_make(hash, weight), stamp);
-    continue_rebuild(g);
+    if (g->old.entries != NULL)
+        continue_rebuild(g);
 }
 
 void ghost_push(struct ghost *g, uint64_t hash, uint32_t weight)
@@ -286,17 +295,23 @@ uint64_t ghost_oldest_stamp(const struct ghost *g)
 
 bool ghost_has(const struct ghost *g, uint64_t hash)
 {
-    return table_find(&g->now, hash & PRINT_MASK) < g->now.table_size ||
-           table_find(&g->old, hash & PRINT_MASK) < g->old.table_size;
+    return table_find(&g->now, hash & PRINT_MASK) < g->now.size ||
+           table_find(&g->old, hash & PRINT_MASK) < g->old.size;
 }
 
-static bool take_from(struct ghost *g, struct ring *r, uint64_t hash)
+void ghost_prefetch(const struct ghost *g, uint64_t hash)
 {
-    uint32_t t = table_find(r, hash & PRINT_MASK);
+    if (g->now.table != NULL)
+        __builtin_prefetch(home_of(&g->now, hash));
+}
 
-    if (t >= r->table_size)
+static inline bool take_from(struct ghost *g, struct ring *r, uint64_t hash)
+{
+    uint32_t place = table_find(r, hash & PRINT_MASK);
+
+    if (place >= r->size)
         return false;
-    remove_from(g, r, t);
+    remove_from(g, r, place);
     return true;
 }
 
@@ -311,7 +326,8 @@ bool ghost_drop_oldest(struct ghost *g)
 
     if (r->count == 0)
         return false;
-    remove_from(g, r, table_find_place(r, r->first));
+    __builtin_prefetch(home_of(r, r->entries[ring_at(r, PREFETCH_AHEAD)]));
+    remove_from(g, r, r->first);
     return true;
 }
 
@@ -331,12 +347,12 @@ size_t ghost_bytes(const struct ghost *g)
     const struct ring *r = &g->now;
 
     return sizeof(*g) + (g->stamped ? 2 : 1) * r->size * sizeof(r->entries[0]) +
-           r->table_size * sizeof(r->table[0]);
+           r->buckets * sizeof(r->table[0]);
 }
 
 static void ring_check(const struct ring *r)
 {
-    uint32_t count = 0, in_table = 0;
+    uint32_t count = 0;
     uint64_t weight = 0;
 
     CHECK(r->span <= r->size && (r->size == 0 || r->first < r->size));
@@ -348,15 +364,18 @@ static void ring_check(const struct ring *r)
             continue;
         count++;
         weight += entry_weight(r->entries[place]);
-        CHECK(table_find_place(r, place) < r->table_size);
+        CHECK(table_find(r, r->entries[place] & PRINT_MASK) < r->size);
     }
-    for (uint32_t t = 0; t < r->table_size; t++)
-        in_table += r->table[t] != 0;
-    CHECK(count == r->count && in_table == r->count && weight == r->weight);
+    CHECK(count == r->count && weight == r->weight);
 }
 
 void ghost_check(const struct ghost *g)
 {
+    uint32_t in_table = 0;
+
+    for (uint32_t i = 0; i < g->now.buckets; i++)
+        in_table += CELLS - (uint32_t)__builtin_popcount(cells_like(&g->now.table[i], 0, UINT32_MAX));
+    CHECK(in_table == g->now.count);
     ring_check(&g->now);
     ring_check(&g->old);
     CHECK((g->old.entries == NULL) == (g->old.count == 0));

@@ -24,6 +24,8 @@ void ghost_push_stamped(struct ghost *, uint64_t hash, uint32_t weight, uint64_t
 /* Returns the stamp of the oldest entry, or UINT64_MAX if there is none. */
 uint64_t ghost_oldest_stamp(const struct ghost *);
 bool ghost_has(const struct ghost *, uint64_t hash);
+/* Loads the memory that the other functions will need for this hash. */
+void ghost_prefetch(const struct ghost *, uint64_t hash);
 /* Removes one key. Returns false if it was not in the list. */
 bool ghost_take(struct ghost *, uint64_t hash);
 /* Removes the oldest entry. Returns false if there is none. */

@@ -71,6 +71,12 @@ static double step(uint64_t mine, uint64_t other, uint32_t weight)
     return (ratio > 1 ? ratio : 1) * weight;
 }
 
+static void arc_expects(const struct evict_policy *p, uint64_t hash)
+{
+    ghost_prefetch(p->b1, hash);
+    ghost_prefetch(p->b2, hash);
+}
+
 static unsigned arc_arriving(struct evict_policy *p, uint64_t hash, uint32_t weight)
 {
     uint64_t b1 = ghost_weight(p->b1), b2 = ghost_weight(p->b2);
@@ -207,6 +213,7 @@ const struct evict_type evict_arc = {
     .size = sizeof(struct evict_policy),
     .begin = arc_begin,
     .end = arc_end,
+    .expects = arc_expects,
     .arriving = arc_arriving,
     .admitted = arc_admitted,
     .touched = arc_touched,

@@ -140,6 +140,11 @@ static void demote(struct evict_policy *p)
     trim_ghosts(p);
 }
 
+static void lirs_expects(const struct evict_policy *p, uint64_t hash)
+{
+    ghost_prefetch(p->ghosts, hash);
+}
+
 static unsigned lirs_arriving(struct evict_policy *p, uint64_t hash, uint32_t weight)
 {
     (void)weight;
@@ -269,6 +274,7 @@ const struct evict_type evict_lirs = {
     .size = sizeof(struct evict_policy),
     .begin = lirs_begin,
     .end = lirs_end,
+    .expects = lirs_expects,
     .arriving = lirs_arriving,
     .admitted = lirs_admitted,
     .touched = lirs_touched,

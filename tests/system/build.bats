@@ -41,7 +41,7 @@ sysconfdir_after() { ./configure "$@" >/dev/null && sed -n 's/^SYSCONFDIR = //p'
 import glob, json, subprocess
 entries = {entry["file"]: entry for entry in json.load(open("compile_commands.json"))}
 assert set(entries) == set(glob.glob("**/*.c", recursive=True))
-for entry in entries["server/main.c"], entries["bench/sim/replay_compiled.c"]:
+for entry in entries["server/main.c"], entries["bench/sim/replay.c"]:
     subprocess.run(entry["command"] + " -fsyntax-only -MF deps", shell=True, cwd=entry["directory"], check=True)
 END
 }

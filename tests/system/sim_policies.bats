@@ -68,7 +68,7 @@ breaks()
     needs cc
     for source in "$CORRAL_ROOT"/server/evict/policy_*.c; do
         name=${source##*policy_}
-        sim keys --sizes 500 --as-served --policies "${name%.c},$source" --out out >table
+        sim keys --sizes 500 --policies "${name%.c},$source" --out out >table
         is "$(misses "${name%.c}")" misses "policy_$name"
     done
 }

@@ -1,8 +1,4 @@
-/* test_replay_compiled.c - a policy that is compiled into the simulator evicts the same keys as the policy of
- * the server.
- *
- * Both get the same requests, weights, deletes and limits. Some policies recognise removed keys by a hash and
- * may confuse two keys. With so few keys, this happens only to two pairs, so one key of each is left out. */
+/* test_belady.c - the policies that know the future have the fewest possible misses, or come close. */
 #include "bench/sim/belady.h"
 #include "bench/sim/optimum.h"
 #include "bench/sim/replay.h"
@@ -13,22 +9,9 @@
 #include <string.h>
 #include <cmocka.h>
 
-enum { KEYS = 8000, CONFUSED = 2536, CONFUSED_IF_TAGGED = 3973, REQUESTS = 400000 };
-
-struct victims {
-    uint32_t keys[REQUESTS];
-    unsigned count;
-};
+enum { KEYS = 8000, REQUESTS = 400000 };
 
 static uint32_t keys[REQUESTS], sizes[REQUESTS];
-
-static void note(void *arg, uint32_t victim)
-{
-    struct victims *v = arg;
-
-    assert_true(v->count < REQUESTS);
-    v->keys[v->count++] = victim;
-}
 
 /* Popular keys that change slowly, and a scan from time to time. Each key has a size, which sometimes
  * changes. */
@@ -45,91 +28,10 @@ static int make_requests(void **state)
         b = a % KEYS;
         keys[i] =
             1 + (uint32_t)(i % 40000 < 5000 ? (i * 3) % KEYS : (b * b / KEYS * b / KEYS + i / 200) % KEYS);
-        keys[i] += keys[i] == CONFUSED || keys[i] == CONFUSED_IF_TAGGED;
         sizes[i] = 20 + keys[i] % 7 * 60 + (keys[i] % 50 == 0 ? 3000000 : 0) + (a % 101 == 0 ? 1 : 0);
     }
     return 0;
 }
-
-static struct victims *victims_of(const struct evict_type *type, uint64_t capacity, unsigned with, bool drops,
-                                  uint64_t *misses)
-{
-    struct replay *r = replay_new(type, capacity, KEYS, 1, with);
-    struct victims *v = calloc(1, sizeof(*v));
-    uint64_t missed_bytes = 0;
-
-    assert_non_null(r);
-    assert_non_null(v);
-    replay_watch(r, note, v);
-    for (uint32_t i = 0, n; i < REQUESTS; i += n) {
-        n = i % 1000 < REQUESTS - i ? 1 + i % 1000 : REQUESTS - i;
-        *misses +=
-            replay_many(r, keys + i, (with & REPLAY_WEIGHTS) != 0 ? sizes + i : NULL, n, &missed_bytes);
-        for (uint32_t k = 0; drops && k < 5; k++)
-            replay_drop(r, keys[i + k * 7 < REQUESTS ? i + k * 7 : i]);
-        if (drops && i / 1000 % 10 == 9)
-            replay_set_capacity(r, i / 1000 % 20 == 9 ? capacity / 2 : capacity);
-    }
-    replay_check(r);
-    replay_free(&r);
-    *misses += missed_bytes << 32;
-    return v;
-}
-
-static void compare(const struct evict_type *type, uint64_t capacity, unsigned with, bool drops)
-{
-    uint64_t a_misses = 0, b_misses = 0;
-    struct victims *a = victims_of(type, capacity, with, drops, &a_misses);
-    struct victims *b = victims_of(type, capacity, with | REPLAY_COMPILED, drops, &b_misses);
-
-    for (unsigned i = 0; i < a->count && i < b->count; i++)
-        if (a->keys[i] != b->keys[i])
-            fail_msg("%s at %llu: victim %u is key %u, compiled %u", type->name, (unsigned long long)capacity,
-                     i, a->keys[i], b->keys[i]);
-    assert_int_equal(a->count, b->count);
-    assert_true(a_misses == b_misses);
-    assert_true(a->count > 1000);
-    free(a);
-    free(b);
-}
-
-static void every_policy_is_compiled(void **state)
-{
-    const struct evict_type *type;
-
-    (void)state;
-    for (size_t i = 0; (type = evict_type_at(i)) != NULL; i++) {
-        struct replay *r = replay_new(type, 10, 10, 1, REPLAY_COMPILED);
-
-        assert_true(replay_is_compiled(r));
-        replay_free(&r);
-    }
-}
-
-static void victims_are_the_same_by_objects(void **state)
-{
-    const struct evict_type *type;
-
-    (void)state;
-    for (size_t i = 0; (type = evict_type_at(i)) != NULL; i++) {
-        compare(type, 30, 0, false);
-        compare(type, 700, 0, true);
-        compare(type, 5000, 0, false);
-    }
-}
-
-static void victims_are_the_same_by_bytes(void **state)
-{
-    const struct evict_type *type;
-
-    (void)state;
-    for (size_t i = 0; (type = evict_type_at(i)) != NULL; i++) {
-        compare(type, 100000, REPLAY_WEIGHTS, false);
-        compare(type, 20000000, REPLAY_WEIGHTS, true);
-    }
-}
-
-/* ---- policies that know the future ---- */
 
 enum { SHORT = 14, SHORT_KEYS = 6 };
 
@@ -288,9 +190,6 @@ static void the_fast_belady_equals_a_slow_one(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_policy_is_compiled),
-        cmocka_unit_test(victims_are_the_same_by_objects),
-        cmocka_unit_test(victims_are_the_same_by_bytes),
         cmocka_unit_test(belady_has_the_fewest_misses),
         cmocka_unit_test(beladysize_comes_close_to_the_fewest),
         cmocka_unit_test(the_fast_belady_equals_a_slow_one),
