@@ -221,13 +221,17 @@ joint_node()
 # stores it in the meantime.
 watched()
 {
+    local replies
+
     coproc { redis-cli -p "${PORTS[$1]}"; }
+    exec {replies}<&"${COPROC[0]}" # bash closes its own descriptor as soon as the process has ended
     printf 'WATCH %s\n' "$2" >&"${COPROC[1]}"
     read -r -u "${COPROC[0]}"
     [ -z "$3" ] || at 1 SET "$2" "$3" >"$OUT"
     printf 'MULTI\nSET %s by-transaction\nSET %s by-transaction\nEXEC\n' "$2" "${K[1]}" >&"${COPROC[1]}"
     eval "exec ${COPROC[1]}>&-"
-    cat <&"${COPROC[0]}"
+    cat <&"$replies"
+    exec {replies}<&-
 }
 
 @test "WATCH sees changes of keys on all nodes" {
