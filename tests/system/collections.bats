@@ -270,14 +270,11 @@ finish()
 # fill_up COMMAND COUNT [twice]: adds 100 members at a time until the node refuses them.
 fill_up()
 {
-    local members=0 words i
+    local members=0 words
 
     CAPTURED=0
     while [[ $CAPTURED =~ ^[0-9]+$ ]]; do
-        words=()
-        for ((i = members; i < members + 100; i++)); do
-            words+=("$i" ${3:+"$i"})
-        done
+        words=($(seq "$members" $((members + 99)) | sed "${3:+p}"))
         capture cli "$1" "$1" "${words[@]}"
         members=$((members + 100))
     done

@@ -8,10 +8,12 @@
 # (1) Everything listens on 127.0.0.1, on ports that no other test uses, or on a Unix socket in BATS_TEST_TMPDIR.
 # (2) Each test stops the processes that it has started, by their ids.
 # (3) No test sleeps and hopes. `eventually` repeats a check until it succeeds.
+# (4) Load this file in setup, and not at the top of a file. Otherwise bats cannot tell in which line a test has failed.
 
-CORRAL_BIN=${CORRAL_BIN:-$BATS_TEST_DIRNAME/../../bin}
+bats_require_minimum_version 1.8.0
+export CORRAL_ROOT=${CORRAL_ROOT:-$(cd "$BATS_TEST_DIRNAME/../.." && pwd)}
+export CORRAL_BIN=${CORRAL_BIN:-$CORRAL_ROOT/bin}
 [[ $CORRAL_BIN == /* ]] || CORRAL_BIN=$PWD/$CORRAL_BIN
-CORRAL_ROOT=${CORRAL_ROOT:-$(cd "$BATS_TEST_DIRNAME/../.." && pwd)}
 PATH=$PATH:/usr/sbin:/sbin # for nft and others, which Debian leaves out of an ordinary user's PATH
 export LC_ALL=C.UTF-8 LANGUAGE= # in other locales, awk may use a decimal comma, and tools translate their messages
 # A sanitizer makes a node several times slower, so times in tests are longer, too.
@@ -23,17 +25,14 @@ esac
 PATIENCE_MS=${PATIENCE_MS:-$((60000 * SLOW))}
 STARTED=() # process ids of nodes and of clients in the background
 
-# Before each command, bats notes where the test is. This takes longer than most of the commands. It is enough to find
-# this out when a command has failed.
-if declare -F bats_capture_stack_trace bats_check_status_from_trap >/dev/null; then
-    trap - DEBUG
-    BATS_DEBUG_LAST_STACK_TRACE=() BATS_DEBUG_LASTLAST_STACK_TRACE=()
-    bats_error_trap()
-    {
-        bats_check_status_from_trap
-        [ -n "$BATS_DEBUG_LAST_STACK_TRACE_IS_VALID" ] || bats_capture_stack_trace
-        BATS_DEBUG_LAST_STACK_TRACE_IS_VALID=1
-    }
+# To name the line of a failure, bats traces each command, which takes far longer than most commands. So only the
+# functions that exist already are traced: those of the test's own file.
+set +o functrace
+declare -f -t $(compgen -A function)
+
+# Nodes write some files to their working directory. setup_file has no BATS_TEST_TMPDIR.
+if [ -n "${BATS_TEST_TMPDIR:-}" ]; then
+    mkdir "$BATS_TEST_TMPDIR.cwd" && cd "$BATS_TEST_TMPDIR.cwd" || return
 fi
 
 # ---- waiting ----
@@ -48,6 +47,8 @@ pause_ms() # MS
 
     printf -v wait '%d.%03d' $(($1 / 1000)) $(($1 % 1000))
     read -r -t "$wait" -u "$SILENCE" wait || true
+    # bats only notes SIGINT, so the test would go on waiting.
+    [[ ! -v BATS_INTERRUPTED || -v BATS_TEARDOWN_STARTED ]] || exit 130
 }
 
 # eventually COMMAND...: repeats the command until it succeeds, at most for PATIENCE_MS without the time of the

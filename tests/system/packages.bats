@@ -162,12 +162,12 @@ in_a_checkout()
     wanted run test >"$BATS_TEST_TMPDIR/test"
     wanted test-all >"$BATS_TEST_TMPDIR/all"
     grep libjemalloc-dev "$BATS_TEST_TMPDIR/run"
-    wanted check | grep libcmocka-dev
-    for package in postgresql podman redis-server clang bats; do
+    wanted check | grep "libcmocka-dev bats"
+    for package in postgresql podman redis-server clang; do
         not grep -w "$package" "$BATS_TEST_TMPDIR/run"
         grep -w "$package" "$BATS_TEST_TMPDIR/all"
     done
-    grep -w redis-server "$BATS_TEST_TMPDIR/test"
+    grep -w "bats redis-server" "$BATS_TEST_TMPDIR/test"
     not grep -wE 'podman|clang|chromium|python3-celery' "$BATS_TEST_TMPDIR/test"
     wanted test ONLY=queues | grep python3-celery
 }

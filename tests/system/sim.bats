@@ -1,8 +1,6 @@
 #!/usr/bin/env bats
 # corral-sim: the formats that it reads, its errors, and its reports.
 
-load helper
-
 sim()
 {
     "$CORRAL_BIN/corral-sim" --quiet "$@"
@@ -16,6 +14,7 @@ ratio()
 
 setup()
 {
+    load helper
     cd "$BATS_TEST_TMPDIR" || return 1
     # 3000 requests for the keys 1 to 50. Two thirds are for random keys, some of them popular. The others use all
     # keys in turn.

@@ -3,14 +3,14 @@
 #
 #   load follow/program
 
-load helper
 load follow/postgres
 
-setup_file() { postgres_prepare; }
+setup_file() { load helper; postgres_prepare; }
 
 # Each test has a new database with a table of products.
 setup()
 {
+    load helper
     [ -z "$POSTGRES_MISSING" ] || skip "$POSTGRES_MISSING"
     rm -f "$POSTGRES_DATA/postgresql.auto.conf"
     postgres_start
