@@ -4,6 +4,7 @@
 #include "bench/sim/time_unit.h"
 
 #include <errno.h>
+#include <jansson.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -193,57 +194,37 @@ static void write_csv(FILE *f, const struct sim_report *r)
     }
 }
 
-static void write_quoted(FILE *f, const char *text)
+static json_t *json_of_cell(const struct sim_report *r, const struct cell *c)
 {
-    fputc('"', f);
-    for (; *text != '\0'; text++) {
-        if (*text == '"' || *text == '\\')
-            fputc('\\', f);
-        if ((unsigned char)*text < ' ')
-            fprintf(f, "\\u%04x", (unsigned)(unsigned char)*text);
-        else
-            fputc(*text, f);
-    }
-    fputc('"', f);
+    return json_pack("{ss sI sf sf sf sI sI sI sf sI sf}", "policy", c->type->name, "size",
+                     (json_int_t)c->capacity, "miss_ratio", c->ratio[MISSES], "byte_miss_ratio",
+                     c->ratio[MISSED_BYTES], "error", c->error[MISSES], "misses", (json_int_t)c->misses,
+                     "expired", (json_int_t)c->expired, "evicted", (json_int_t)c->evicted, "origin_work",
+                     c->ratio[ORIGIN_WORK], "maxmemory", (json_int_t)cell_maxmemory(r, c), "miss_ratio_least",
+                     c->ratio[MISSES] - c->uncertainty);
 }
 
 static void write_json(FILE *f, const struct sim_report *r)
 {
     const struct sim_trace *t = r->trace;
-    const char *comma = "";
+    json_t *cells = json_array(), *node = NULL, *all;
 
-    fprintf(f, "{\"trace\": ");
-    write_quoted(f, r->name);
-    fprintf(f,
-            ", \"format\": \"%s\", \"requests\": %llu, \"reads\": %llu, \"keys\": %u, \"footprint\": %llu,\n"
-            " \"by\": \"%s\", \"sample\": %.6f, \"warm_up\": %.3f, \"packed\": %.4f, \"cells\": [",
-            t->format, (unsigned long long)t->requests, (unsigned long long)t->reads, t->unique,
-            (unsigned long long)t->footprint, r->run.by_bytes ? "bytes" : "objects", r->trace->sample,
-            r->run.warm_up, r->run.packed);
-    for (unsigned i = 0; i < r->policies * r->sizes; i++) {
-        const struct cell *c = &r->cells[i];
-
-        if (!c->done)
-            continue;
-        fprintf(
-            f,
-            "%s\n  {\"policy\": \"%s\", \"size\": %llu, \"miss_ratio\": %.6f, \"byte_miss_ratio\": %.6f, "
-            "\"error\": %.6f, \"misses\": %llu, \"expired\": %llu, \"evicted\": %llu, \"origin_work\": %.6f, "
-            "\"maxmemory\": %llu, \"miss_ratio_least\": %.6f}",
-            comma, c->type->name, (unsigned long long)c->capacity, c->ratio[MISSES], c->ratio[MISSED_BYTES],
-            c->error[MISSES], (unsigned long long)c->misses, (unsigned long long)c->expired,
-            (unsigned long long)c->evicted, c->ratio[ORIGIN_WORK], (unsigned long long)cell_maxmemory(r, c),
-            c->ratio[MISSES] - c->uncertainty);
-        comma = ",";
-    }
-    fprintf(f, "\n]");
+    for (unsigned i = 0; i < r->policies * r->sizes; i++)
+        if (r->cells[i].done)
+            json_array_append_new(cells, json_of_cell(r, &r->cells[i]));
     if (r->as_recorded != NULL && r->as_recorded->done)
-        fprintf(
-            f,
-            ",\n \"node\": {\"policy\": \"%s\", \"maxmemory\": %.0f, \"counted\": %.6f, \"simulated\": %.6f}",
-            r->as_recorded->type->name, t->facts.maxmemory,
-            t->facts.misses / (t->facts.hits + t->facts.misses), r->as_recorded->ratio[MISSES]);
-    fprintf(f, "}\n");
+        node = json_pack("{ss sI sf sf}", "policy", r->as_recorded->type->name, "maxmemory",
+                         (json_int_t)t->facts.maxmemory, "counted",
+                         t->facts.misses / (t->facts.hits + t->facts.misses), "simulated",
+                         r->as_recorded->ratio[MISSES]);
+    all = json_pack("{ss ss sI sI sI sI ss sf sf sf so so*}", "trace", r->name, "format", t->format,
+                    "requests", (json_int_t)t->requests, "reads", (json_int_t)t->reads, "keys",
+                    (json_int_t)t->unique, "footprint", (json_int_t)t->footprint, "by",
+                    r->run.by_bytes ? "bytes" : "objects", "sample", t->sample, "warm_up", r->run.warm_up,
+                    "packed", r->run.packed, "cells", cells, "node", node);
+    json_dumpf(all, f, JSON_INDENT(1) | JSON_REAL_PRECISION(6));
+    fputc('\n', f);
+    json_decref(all);
 }
 
 /* ---- writing the report ---- */

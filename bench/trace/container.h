@@ -1,4 +1,4 @@
-/* container.h - reads xz, bzip2, lz4, tar and zip, without writing to the disk.
+/* container.h - reads zstd, xz, bzip2, lz4, tar and zip, without writing to the disk.
  *
  * All errors go to unpack_fail(). */
 #ifndef CORRAL_BENCH_TRACE_CONTAINER_H

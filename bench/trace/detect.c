@@ -394,6 +394,17 @@ static bool is_utf32(const struct reader *r)
            (memcmp(at, "\xff\xfe\0\0", 4) == 0 || memcmp(at, "\0\0\xfe\xff", 4) == 0);
 }
 
+/* Such text would otherwise pass for binary keys. */
+static bool is_utf16_without_mark(const char *at, size_t len)
+{
+    size_t i = 0;
+
+    while (i + 1 < len && i < 32 && (at[i] == '\0') != (at[i + 1] == '\0') &&
+           (at[i] == '\0') == (at[0] == '\0'))
+        i += 2;
+    return i == 32;
+}
+
 static bool detect_records(struct reader *r)
 {
     const char *at;
@@ -410,6 +421,8 @@ static bool detect_records(struct reader *r)
         r->format = FORMAT_VSCSI;
     } else if (looks_like_oracle(r)) {
         r->format = FORMAT_ORACLE;
+    } else if (is_utf16_without_mark(at, len)) {
+        return refuse(r, "looks like UTF-16 without a byte-order mark: save it as UTF-8");
     } else if ((width = key_width_guess(at, len)) > 0) {
         r->format = width == 4 ? FORMAT_KEYS32 : FORMAT_KEYS64;
         r->guess = width == 4 ? "Guessed that every 4 bytes are a key (see --format)."

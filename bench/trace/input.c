@@ -19,7 +19,7 @@ struct input {
     struct unpacker *unpacker;
     struct container *container; /* NULL for most files */
     struct buffer plain, wide;   /* wide: UTF-16 text that is not converted yet */
-    enum encoding encoding;
+    const char *encoding;        /* NULL unless the text is UTF-16 */
     /* unpacked: no more data comes from the file. ended: no more data will be added to `plain` */
     bool unpacked, ended;
     bool is_text;
@@ -38,23 +38,14 @@ static bool has_controls(const char *text, size_t len)
     return false;
 }
 
-/* Nearly all random bytes are valid UTF-16. Real text has many ASCII characters, each with a zero byte. */
-static bool has_many_zeros(const char *text, size_t len)
+/* Binary data can begin like a byte-order mark, too. */
+static bool is_utf16(const char *encoding, const char *text, size_t len)
 {
-    size_t zeros = 0;
+    char decoded[ENCODING_ROOM(LOOKED_AT)], *end = decoded;
+    size_t room = sizeof(decoded);
 
-    for (size_t i = 0; i < len; i++)
-        zeros += text[i] == '\0';
-    return zeros >= len / 16;
-}
-
-static bool is_utf16(enum encoding encoding, const char *text, size_t len)
-{
-    char decoded[LOOKED_AT / 2 * 3 + 3];
-    size_t taken = len & ~(size_t)1;
-    size_t got = encoding_to_utf8(encoding, text, &taken, false, decoded);
-
-    return got > 0 && !has_controls(decoded, got);
+    return encoding_to_utf8(encoding, &text, &len, &end, &room) &&
+           !has_controls(decoded, (size_t)(end - decoded));
 }
 
 /* Converts all line ends to LF. A CR alone also ends a line. If CR is the last byte, a LF may follow in the
@@ -94,23 +85,26 @@ static void fill_from_utf16(struct input *in)
     memmove(to->data, to->data + to->at, to->held);
     to->at = 0;
     while (!in->ended && BUFFER_SIZE - to->held > 8) {
-        size_t fits = (BUFFER_SIZE - to->held - 3) / 3 * 2, taken;
+        size_t room = BUFFER_SIZE - to->held;
+        char *end = to->data + to->held;
+        const char *rest;
+        bool ok;
 
-        if (from->held < fits)
-            fill_from_file(in, from);
-        taken = from->held < fits ? from->held : fits;
-        to->held += encoding_to_utf8(in->encoding, from->data + from->at, &taken,
-                                     in->unpacked && taken == from->held, to->data + to->held);
-        from->at += taken;
-        from->held -= taken;
-        in->ended = in->unpacked && from->held == 0;
+        fill_from_file(in, from);
+        rest = from->data;
+        ok = encoding_to_utf8(in->encoding, &rest, &from->held, &end, &room);
+        from->at = (size_t)(rest - from->data);
+        to->held = BUFFER_SIZE - room;
+        if (!ok || (in->unpacked && from->held > 0 && room > 8))
+            unpack_fail(in->unpacker, "is not valid UTF-16, or ends in the middle of a character");
+        in->ended = (in->unpacked && from->held == 0) || unpack_failed(in->unpacker);
     }
 }
 
 static void fill(struct input *in)
 {
     in->ends_known -= in->ends_known < in->plain.at ? in->ends_known : in->plain.at;
-    if (in->encoding == ENCODING_UTF8) {
+    if (in->encoding == NULL) {
         fill_from_file(in, &in->plain);
         in->ended = in->unpacked;
     } else {
@@ -123,18 +117,15 @@ static void fill(struct input *in)
 bool input_is_text(struct input *in)
 {
     const char *at;
-    size_t len = input_peek(in, INPUT_PEEK_MAX, &at), mark;
-    enum encoding encoding = encoding_of(at, len, &mark);
+    size_t len = input_peek(in, LOOKED_AT, &at);
+    const char *encoding = encoding_of(at, len);
 
-    len = len - mark < LOOKED_AT ? len - mark : LOOKED_AT;
-    if (encoding == ENCODING_UTF8 ? has_controls(at + mark, len) : !is_utf16(encoding, at + mark, len))
+    if (encoding == NULL ? has_controls(at, len) : !is_utf16(encoding, at, len))
         return false;
-    if (encoding != ENCODING_UTF8 && mark == 0 && !has_many_zeros(at, len))
-        return false;
-    input_skip(in, mark);
+    input_skip(in, encoding == NULL ? encoding_mark(at, len) : 2);
     in->is_text = true;
     in->ends_known = in->plain.at;
-    if (encoding == ENCODING_UTF8) {
+    if (encoding == NULL) {
         know_ends(in);
         return true;
     }

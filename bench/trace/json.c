@@ -1,4 +1,5 @@
 #include "bench/trace/json.h"
+#include "protocol/hex.h"
 #include "server/base/encoding.h"
 
 #include <string.h>
@@ -33,40 +34,20 @@ static bool take(struct scan *s, char c)
     return true;
 }
 
-/* Reads the four digits of \u00e9 as two bytes. */
-static bool take_unit(struct scan *s, char unit[2])
-{
-    unsigned value = 0;
-
-    if (s->end - s->at < 4)
-        return false;
-    for (int i = 0; i < 4; i++) {
-        const char *digits = "0123456789abcdef", *digit = strchr(digits, *s->at++ | 0x20);
-
-        if (digit == NULL || *digit == '\0')
-            return false;
-        value = value * 16 + (unsigned)(digit - digits);
-    }
-    unit[0] = (char)(value >> 8);
-    unit[1] = (char)value;
-    return true;
-}
-
 /* Decodes \u00e9, or the pair \ud83d\ude00. The result is never longer than the escape. */
 static bool take_unicode(struct scan *s, char **to)
 {
-    char units[4];
-    size_t len = 2;
+    int c = s->end - s->at >= 4 ? hex_read(s->at, 4) : -1, low;
 
-    if (!take_unit(s, units))
+    if (c < 0)
         return false;
-    if ((units[0] & 0xfc) == 0xd8 && s->end - s->at >= 6 && s->at[0] == '\\' && s->at[1] == 'u') {
-        s->at += 2;
-        len = 4;
-        if (!take_unit(s, units + 2))
-            return false;
+    s->at += 4;
+    if ((c & 0xfc00) == 0xd800 && s->end - s->at >= 6 && s->at[0] == '\\' && s->at[1] == 'u' &&
+        ((low = hex_read(s->at + 2, 4)) & 0xfc00) == 0xdc00) {
+        c = 0x10000 + ((c & 0x3ff) << 10 | (low & 0x3ff));
+        s->at += 6;
     }
-    *to += encoding_to_utf8(ENCODING_UTF16_BE, units, &len, true, *to);
+    *to += encoding_put(*to, (unsigned)c);
     return true;
 }
 

@@ -1,4 +1,4 @@
-/* unpack.h - reads a file or stdin, and decompresses gzip and zstd. */
+/* unpack.h - reads a file or stdin, and decompresses gzip. */
 #ifndef CORRAL_BENCH_TRACE_UNPACK_H
 #define CORRAL_BENCH_TRACE_UNPACK_H
 

@@ -1,27 +1,25 @@
 /* encoding.h - reads text files from any editor: UTF-8 or UTF-16, and LF, CR LF or CR at the end of a line.
- * The text may begin with a byte-order mark. Corral has its own decoder because iconv(3) loads its tables
- * from files that small containers do not have. */
+ * A text is UTF-16 if it begins with the byte-order mark for it. Code pages with one byte for each character
+ * count as UTF-8, because their ASCII characters are the same. */
 #ifndef CORRAL_ENCODING_H
 #define CORRAL_ENCODING_H
 
 #include <stdbool.h>
 #include <stddef.h>
 
-/* Code pages with one byte for each character count as UTF-8, because their ASCII characters are the same. */
-enum encoding { ENCODING_UTF8, ENCODING_UTF16_LE, ENCODING_UTF16_BE };
+/* Returns "UTF-16LE" or "UTF-16BE" if the text begins with the two bytes of their mark, otherwise NULL. */
+const char *encoding_of(const char *text, size_t len);
 
-/* Returns the encoding of a text. If there is a byte-order mark, the mark decides, and *mark is its length.
- * If not, a zero byte next to an ASCII character shows that the text is UTF-16. */
-enum encoding encoding_of(const char *text, size_t len, size_t *mark);
+/* Converts a piece of a text to UTF-8, with the arguments of iconv(3). Stops when `to` is full, or at a
+ * character that continues in the next piece. Returns false if the text is invalid. */
+bool encoding_to_utf8(const char *encoding, const char **from, size_t *left, char **to, size_t *room);
 
-/* Converts UTF-16 to UTF-8, also piece by piece. *len is the length of the piece, and afterwards the number
- * of bytes that were converted. A character that continues in the next piece is not converted, unless `ends`
- * is true. `to` needs 3 bytes for every 2 bytes of input, and 3 more. Invalid characters become U+FFFD.
- * Returns the number of bytes written. */
-size_t encoding_to_utf8(enum encoding encoding, const char *from, size_t *len, bool ends, char *to);
+/* Writes a character as UTF-8, and returns its length of up to 4 bytes. */
+size_t encoding_put(char *to, unsigned character);
 
 /* Converts a whole text to UTF-8 and appends a zero byte. `to` needs ENCODING_ROOM(len) bytes. A byte-order
- * mark is kept as the first character. Returns the number of bytes before the zero byte. */
+ * mark is kept as the first character. Returns the number of bytes before the zero byte. Invalid UTF-16 is
+ * copied as it is, so the caller finds zero bytes in it. */
 #define ENCODING_ROOM(len) ((len) / 2 * 3 + 4)
 size_t encoding_decode(const char *from, size_t len, char *to);
 

@@ -97,7 +97,7 @@ END
     key=$(cli RANDOMKEY)
     [ ${#key} -eq 40 ]
     is 300 cli STRLEN "$key"
-    sed 's/$/\r/' sizes.md | iconv -t UTF-16LE >windows.md
+    sed 's/$/\r/' sizes.md | iconv -t UTF-16 >windows.md
     replay keys --port "$PORT" --sizes-from windows.md | member hits | grep -qx 100
     run "$CORRAL_BIN/corral-load" replay keys --port "$PORT" --sizes-from keys
     [ "$status" -eq 1 ]

@@ -99,6 +99,18 @@ END
     refuses trace 'is neither text'
 }
 
+@test "UTF-16 is read across buffers, and refused if it is damaged or has no mark" {
+    seq 200000 | awk '{ print "\360\237\230\200" $1 % 7 }' >plain
+    iconv -f UTF-8 -t UTF-16 plain >wide
+    "$CORRAL_BIN/corral-sim" wide --sizes 3 --policies lru | grep '200000 requests.*, 7 distinct keys'
+    head -c -1 wide >trace
+    refuses trace 'is not valid UTF-16'
+    { cat wide && printf '\075\330z\000\n\000'; } >trace
+    refuses trace 'is not valid UTF-16'
+    seq 5000 | iconv -t UTF-16LE >trace
+    refuses trace 'UTF-16 without a byte-order mark'
+}
+
 @test "binary keys are told apart by their width, and other records are refused" {
     python3 - <<'END'
 import random, struct

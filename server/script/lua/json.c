@@ -4,6 +4,8 @@
  * The original library (lua-cjson) allocates memory without Lua, so lua-memory-limit does not include it. A
  * table that contains the same long text many times could then end the process. This code uses the
  * interpreter's buffer instead. */
+#include "protocol/hex.h"
+#include "server/base/encoding.h"
 #include "server/script/lua/inside.h"
 
 #include <ctype.h>
@@ -262,47 +264,24 @@ static void expected(const struct reader *r, const char *what, enum token found)
                found == WRONG ? r->wrong : token_names[found], (int)(r->token - r->begin) + 1);
 }
 
-/* Reads four hexadecimal digits. Returns a negative number if they are invalid. */
-static int read_hex(const char *s)
-{
-    int value = 0;
-
-    for (int i = 0; i < 4; i++) {
-        if (!isxdigit((uint8_t)s[i]))
-            return -1;
-        value = value << 4 | (isdigit((uint8_t)s[i]) ? s[i] - '0' : (s[i] | 0x20) - 'a' + 10);
-    }
-    return value;
-}
-
-static size_t put_utf8(char *p, unsigned c)
-{
-    static const uint8_t first[] = {0, 0, 0xc0, 0xe0, 0xf0};
-    size_t n = c < 0x80 ? 1 : c < 0x800 ? 2 : c < 0x10000 ? 3 : 4;
-
-    for (size_t i = n; i-- > 1; c >>= 6)
-        p[i] = (char)(0x80 | (c & 0x3f));
-    p[0] = (char)(first[n] | c);
-    return n;
-}
-
 /* Reads "\u....", or two of them for a character with more than 16 bits. Returns the number of written bytes,
  * or 0 if the escape is invalid. */
 static size_t read_unicode(struct reader *r, char *p)
 {
-    int high = read_hex(r->at + 2), low;
+    int high = hex_read(r->at + 2, 4), low;
 
     if (high < 0 || (high & 0xfc00) == 0xdc00)
         return 0;
     r->at += 6;
     if ((high & 0xfc00) != 0xd800)
-        return put_utf8(p, (unsigned)high);
-    if (r->at[0] != '\\' || r->at[1] != 'u' || (low = read_hex(r->at + 2)) < 0 || (low & 0xfc00) != 0xdc00) {
+        return encoding_put(p, (unsigned)high);
+    if (r->at[0] != '\\' || r->at[1] != 'u' || (low = hex_read(r->at + 2, 4)) < 0 ||
+        (low & 0xfc00) != 0xdc00) {
         r->at -= 6;
         return 0;
     }
     r->at += 6;
-    return put_utf8(p, 0x10000 + ((unsigned)(high & 0x3ff) << 10 | (unsigned)(low & 0x3ff)));
+    return encoding_put(p, 0x10000 + ((unsigned)(high & 0x3ff) << 10 | (unsigned)(low & 0x3ff)));
 }
 
 /* Reads the rest of a string that contains escapes. `from` is the beginning of the string. */

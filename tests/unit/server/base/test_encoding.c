@@ -1,4 +1,4 @@
-/* test_encoding.c - converts text to UTF-8, whichever encoding it has and however it is cut. */
+/* test_encoding.c - converts text to UTF-8, whichever encoding it has. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -29,8 +29,7 @@ static void encodings_of_editors_are_converted_to_utf8(void **state)
     decodes(WITH_LENGTH(""), WITH_LENGTH(""));
     decodes(WITH_LENGTH("a"), WITH_LENGTH("a"));
     decodes(WITH_LENGTH("a\xe9\xff"), WITH_LENGTH("a\xe9\xff")); /* an old code page, which stays as it is */
-    decodes(WITH_LENGTH("a\0b\0"), WITH_LENGTH("ab"));
-    decodes(WITH_LENGTH("\0a\0b"), WITH_LENGTH("ab"));
+    decodes(WITH_LENGTH("a\0b\0"), WITH_LENGTH("a\0b\0"));       /* no mark */
     decodes(WITH_LENGTH("\xff\xfe"
                         "a\0"),
             WITH_LENGTH("\xef\xbb\xbf"
@@ -38,38 +37,11 @@ static void encodings_of_editors_are_converted_to_utf8(void **state)
     decodes(WITH_LENGTH("\xfe\xff\0a"), WITH_LENGTH("\xef\xbb\xbf"
                                                     "a"));
     /* characters of 1, 2, 3 and 4 bytes */
-    decodes(WITH_LENGTH("a\0\xe9\x00\xac\x20\x3d\xd8\x00\xde"),
-            WITH_LENGTH("a\xc3\xa9\xe2\x82\xac\xf0\x9f\x98\x80"));
-    /* half pairs, and half a unit */
-    decodes(WITH_LENGTH("a\0\x3d\xd8z\0\x00\xdez"), WITH_LENGTH("a\xef\xbf\xbdz\xef\xbf\xbd\xef\xbf\xbd"));
-    decodes(WITH_LENGTH("a\0\x3d\xd8"), WITH_LENGTH("a\xef\xbf\xbd"));
-}
-
-/* Converts pieces of 1 to 9 bytes. Each piece has its own memory. */
-static void text_can_be_converted_piece_by_piece(void **state)
-{
-    static const char text[] = "a\0\x3d\xd8\x00\xdez\0\x3d\xd8\x3d\xd8\x00\xde\xac\x20z";
-    char whole[ENCODING_ROOM(sizeof text)];
-    size_t whole_len = encoding_decode(text, sizeof text - 1, whole);
-
-    (void)state;
-    for (size_t step = 1; step < 10; step++) {
-        char pieces[ENCODING_ROOM(sizeof text)];
-        size_t at = 0, written = 0;
-
-        for (size_t seen = step; at < sizeof text - 1; seen += step) {
-            size_t end = seen < sizeof text - 1 ? seen : sizeof text - 1, len = end - at;
-            char *piece = malloc(len + 1);
-
-            memcpy(piece, text + at, len);
-            written +=
-                encoding_to_utf8(ENCODING_UTF16_LE, piece, &len, end == sizeof text - 1, pieces + written);
-            at += len;
-            free(piece);
-        }
-        assert_int_equal(written, whole_len);
-        assert_memory_equal(pieces, whole, whole_len);
-    }
+    decodes(WITH_LENGTH("\xff\xfez\0\xe9\x00\xac\x20\x3d\xd8\x00\xde"),
+            WITH_LENGTH("\xef\xbb\xbfz\xc3\xa9\xe2\x82\xac\xf0\x9f\x98\x80"));
+    /* half a pair, and half a unit */
+    decodes(WITH_LENGTH("\xff\xfe\x3d\xd8z\0"), WITH_LENGTH("\xff\xfe\x3d\xd8z\0"));
+    decodes(WITH_LENGTH("\xff\xfez\0z"), WITH_LENGTH("\xff\xfez\0z"));
 }
 
 static void lines_end_with_lf_or_cr_or_both(void **state)
@@ -97,7 +69,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(encodings_of_editors_are_converted_to_utf8),
-        cmocka_unit_test(text_can_be_converted_piece_by_piece),
         cmocka_unit_test(lines_end_with_lf_or_cr_or_both),
     };
 

@@ -326,8 +326,11 @@ static void encodings_and_line_ends_make_no_difference(void **state)
     expect_same(clean, strlen(clean));
     for (size_t i = 0; i < sizeof same / sizeof same[0]; i++)
         expect_same(same[i], strlen(same[i]));
-    for (int i = 0; i < 4; i++)
-        expect_same(wide, as_utf16(clean, i & 1, i & 2, wide));
+    for (int big_endian = 0; big_endian < 2; big_endian++) {
+        expect_same(wide, as_utf16(clean, true, big_endian, wide));
+        write_bytes("conf", wide, as_utf16(clean, false, big_endian, wide));
+        assert_false(options_load_file(&o, path_of("conf"), &err));
+    }
 }
 
 static void wide_characters_become_utf8(void **state)
