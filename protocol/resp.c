@@ -17,6 +17,8 @@
 #include <math.h>
 #include <stdio.h>
 
+#include "protocol/hex.h"
+
 enum { LINE_WINDOW = RESP_INLINE_MAX + 1 }; /* a line must end within this number of bytes */
 
 static enum parse_status broken(struct resp_parser *parser, const char *text)
@@ -351,14 +353,6 @@ static bool is_space(uint8_t c)
     return c == ' ' || (c >= '\t' && c <= '\r');
 }
 
-static int hex_value(uint8_t c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    c |= 0x20;
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
 /* Reads one word of an inline line. p is not a space. If `to` is set, the unquoted bytes are written there.
  * `to` may be the same memory, because the function never writes ahead of the position where it reads.
  * Returns the first byte after the word, or NULL if a quote is not closed. *size is the length of the word.
@@ -394,9 +388,8 @@ static const uint8_t *inline_word(const uint8_t *p, const uint8_t *end, uint8_t 
             break;
         } else if (quote == '\'' && c == '\\' && end - p > 1 && p[1] == '\'') {
             c = *++p;
-        } else if (quote == '"' && c == '\\' && end - p > 3 && p[1] == 'x' && hex_value(p[2]) >= 0 &&
-                   hex_value(p[3]) >= 0) {
-            c = (uint8_t)(hex_value(p[2]) * 16 + hex_value(p[3]));
+        } else if (quote == '"' && c == '\\' && end - p > 3 && p[1] == 'x' && hex_read(p + 2, 2) >= 0) {
+            c = (uint8_t)hex_read(p + 2, 2);
             p += 3;
         } else if (quote == '"' && c == '\\' && end - p > 1) {
             c = *++p;

@@ -132,7 +132,7 @@ bool client_begin_read(struct run *run, struct party *p)
 
 bool client_end_fetch(struct run *run, struct party *p)
 {
-    histogram_add(run->f->lags, (uint64_t)(run->now_ns - p->alarm.due_ns));
+    histogram_add(run->f->lags, (uint64_t)(run->now_ns - p->alarm.due.ms));
     herd_fetch_end(run->truth, &p->fetch);
     judge(run, p, (uint64_t)(run->now_ns - p->started_ns));
     run->out.len = 0;

@@ -6,6 +6,8 @@
 #include <string.h>
 #include <sys/epoll.h>
 
+#include "server/base/check.h"
+
 enum { ANSWER_SLACK_BYTES = 8192 };
 
 bool run_fail(struct run *run, const char *why)
@@ -33,15 +35,17 @@ struct slice party_value(struct run *run, const struct party *p, uint64_t versio
 
 void party_wake_at(struct run *run, struct party *p, enum doing doing, int64_t due_ns)
 {
+    bool had_memory = timers_set(&run->alarms, &p->alarm, (instant){due_ns});
+
+    CHECK(had_memory);
     p->doing = doing;
-    herd_queue_set(&run->queue, &p->alarm, due_ns);
 }
 
 /* The connection stays open until the end. If a thousand clients closed theirs while others still wait, the
  * server would handle this first, and the measured times would include it. */
 void party_retire(struct run *run, struct party *p)
 {
-    herd_queue_cancel(&run->queue, &p->alarm);
+    timers_cancel(&run->alarms, &p->alarm);
     p->doing = RETIRED;
     run->active--;
 }

@@ -10,9 +10,9 @@
 #define CORRAL_BENCH_LOAD_HERD_PARTY_H
 
 #include "bench/herd/link.h"
-#include "bench/herd/queue.h"
 #include "bench/herd/run.h"
 #include "bench/load/pick.h"
+#include "server/base/timers.h"
 
 static const int64_t MS_NS = 1000000;
 static const int64_t SECOND_NS = 1000000000;
@@ -22,7 +22,7 @@ enum doing { RESTING, ASKING, FETCHING, DYING, PAUSED, RETIRED };
 
 struct party {
     /* must be the first field, so that a pointer to the alarm is a pointer to the party */
-    struct herd_alarm alarm;
+    struct timer alarm;
     struct herd_link link;
     bool writes;
     enum doing doing;
@@ -57,7 +57,8 @@ struct run {
     uint32_t active; /* parties that are not RETIRED */
     uint64_t origin_rng;
     uint64_t dying; /* loads that will not end */
-    struct herd_queue queue;
+    /* Their times are in ns. With ms, a thousand clients would wake up together, as an additional herd. */
+    struct timers alarms;
     struct herd_out out;
     uint8_t *value;
     int epoll_fd;

@@ -49,7 +49,7 @@ static bool take_answer(struct run *run, struct party *p)
     }
     if (p->doing != ASKING)
         return lose(run, p, slice_of("the server sent more than it was asked for"));
-    herd_queue_cancel(&run->queue, &p->alarm);
+    timers_cancel(&run->alarms, &p->alarm);
     if (p->writes)
         return writer_end(run, p, &reply);
     run->out.len = 0;
@@ -103,20 +103,20 @@ static bool serve_alarms(struct run *run)
     struct itimerspec timer = {0};
     int64_t next;
 
-    for (int i = 0; i < ALARMS_PER_TURN; i++) {
-        struct herd_alarm *alarm;
+    for (int i = 0; i < ALARMS_PER_TURN && timers_some(&run->alarms); i++) {
+        struct timer *alarm = run->alarms.heap[0];
 
         /* The clock is read for each alarm. Otherwise, many reads would seem to start at the same moment. */
         run->now_ns = clock_ticks_ns();
-        alarm = herd_queue_pop(&run->queue, run->now_ns);
-        if (alarm == NULL)
+        if (alarm->due.ms > run->now_ns)
             break;
+        timers_cancel(&run->alarms, alarm);
         if (!serve_alarm(run, (struct party *)alarm))
             return false;
     }
-    next = herd_queue_next(&run->queue);
-    if (next == INT64_MAX)
+    if (!timers_some(&run->alarms))
         return true;
+    next = timers_next(&run->alarms).ms;
     /* If the time is already over, the timer fires at once. */
     timer.it_value = (struct timespec){next / SECOND_NS, next % SECOND_NS};
     return timerfd_settime(run->timer_fd, TFD_TIMER_ABSTIME, &timer, NULL) == 0 ||
@@ -247,8 +247,6 @@ static bool set_up(struct run *run)
     run->picks = pick_table_new(o->zipf > 0 ? PICK_ZIPF : PICK_UNIFORM, o->keys, o->zipf);
     run->party_count = o->clients + o->driver_count;
     run->parties = calloc(run->party_count, sizeof *run->parties);
-    run->queue = (struct herd_queue){.heap = calloc(run->party_count, sizeof *run->queue.heap),
-                                     .size = run->party_count};
     run->out = (struct herd_out){.size = o->value_size + REQUEST_SLACK_BYTES};
     run->out.data = malloc(run->out.size);
     run->value = malloc(o->value_size);
@@ -259,7 +257,7 @@ static bool set_up(struct run *run)
     for (uint32_t i = 0; run->parties != NULL && i < run->party_count; i++)
         run->parties[i].link.fd = -1;
     if (run->truth == NULL || run->names == NULL || run->picks == NULL || run->parties == NULL ||
-        run->queue.heap == NULL || run->out.data == NULL || run->value == NULL || run->f->all_waits == NULL ||
+        run->out.data == NULL || run->value == NULL || run->f->all_waits == NULL ||
         run->f->met_waits == NULL || run->f->lags == NULL || run->f->turns == NULL)
         return run_fail(run, "not enough memory");
     /* Edge-triggered, so the timer does not have to be read. Setting it again is enough. */
@@ -274,7 +272,7 @@ static void tear_down(struct run *run)
     for (uint32_t i = 0; run->parties != NULL && i < run->party_count; i++)
         herd_link_free(&run->parties[i].link);
     free(run->parties);
-    free(run->queue.heap);
+    timers_free(&run->alarms);
     free(run->out.data);
     free(run->value);
     pick_table_free(&run->picks);

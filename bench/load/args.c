@@ -1,27 +1,24 @@
 /* args.c - calls getopt_long() with the options of a table. */
 #include "bench/load/args.h"
 
-#include "server/base/check.h"
 #include "server/base/escape.h"
 #include "server/base/nearest.h"
 #include "server/base/process/secret_file.h"
 #include "server/base/process/version.h"
+#include "server/options/options_table.h"
 
-#include <errno.h>
 #include <getopt.h>
+#include <math.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-enum { ROWS_MAX = 64 };
 
 static const char *program = "corral-load";
 
 _Noreturn void arg_error(const char *format, ...)
 {
     va_list args;
-
     char text[LOG_TEXT_MAX];
 
     va_start(args, format);
@@ -33,111 +30,127 @@ _Noreturn void arg_error(const char *format, ...)
     exit(2);
 }
 
-void args_print_help(const struct arg_table *table, const char *purpose)
+static void print_option(const char *name, const char *argument, const char *help)
 {
-    printf("%s [--name value]... - %s\n\n", table->program, purpose);
-    for (int i = 0; i < table->count; i++) {
-        const struct arg_row *row = &table->rows[i];
-        char left[40];
+    enum { INDENT = 26, WIDTH = 100 };
+    int column =
+        printf("  --%s %-*s ", name, INDENT - 6 - (int)strlen(name), argument != NULL ? argument : "");
 
-        snprintf(left, sizeof left, "--%s %s", row->name, row->argument != NULL ? row->argument : "");
-        printf("  %-24s %s\n", left, row->help);
+    for (int len; (len = (int)strcspn(help, " ")) > 0; help += len + (help[len] == ' ')) {
+        if (column + len >= WIDTH)
+            column = printf("\n%*s", INDENT, "") - 1;
+        column += printf(" %.*s", len, help);
     }
+    putchar('\n');
 }
 
-uint64_t arg_number(const char *name, const char *text, uint64_t min, uint64_t max)
+static _Noreturn void print_help(const struct arg_table *table)
 {
-    char *end;
-    uint64_t number, unit = 1;
+    printf("%s\n\n", table->intro);
+    for (const struct arg_row *row = table->rows; row->name != NULL; row++)
+        if (row->help != NULL)
+            print_option(row->name, row->argument, row->help);
+    print_option("help", NULL, "print this text");
+    if (table->more_help != NULL)
+        table->more_help();
+    exit(0);
+}
 
-    errno = 0;
-    number = strtoull(text, &end, 10);
-    if (*end == 'k' || *end == 'm') {
-        unit = *end == 'k' ? 1000 : 1000000;
-        end++;
-    }
-    if (errno != 0 || end == text || *end != '\0' || text[0] == '-' || number > max / unit ||
-        number * unit < min)
-        arg_error("--%s wants a number from %llu to %llu, not '%s'", name, (unsigned long long)min,
+static uint64_t whole_number(const struct arg_row *row, const char *text)
+{
+    uint64_t number, min = (uint64_t)row->min, max = row->max > 0 ? (uint64_t)row->max : INT64_MAX;
+
+    if (!option_parse_size(text, &number) || number < min || number > max)
+        arg_error("--%s wants a number from %llu to %llu, not '%s'", row->name, (unsigned long long)min,
                   (unsigned long long)max, text);
-    return number * unit;
-}
-
-double arg_real(const char *name, const char *text, double max)
-{
-    char *end;
-    double number = strtod(text, &end);
-
-    if (end == text || *end != '\0' || !(number >= 0) || number > max)
-        arg_error("--%s wants a number from 0 to %.0f, not '%s'", name, max, text);
     return number;
 }
 
-const char *arg_secret(const char *text)
+double arg_real(const char *name, const char *text, double min, double max)
 {
-    const char *copy = strdup(text);
+    char *end;
+    double number = strtod(text, &end);
+    uint64_t whole;
 
-    if (copy == NULL)
-        arg_error("not enough memory");
-    secret_word_hide((char *)(uintptr_t)text);
-    return copy;
+    if (option_parse_size(text, &whole))
+        number = (double)whole;
+    else if (end == text || *end != '\0')
+        number = NAN;
+    if (!(number >= min && number <= max))
+        arg_error("--%s wants a number from %g to %.0f, not '%s'", name, min, max, text);
+    return number;
 }
 
-static _Noreturn void refuse_unknown(const struct arg_table *table, const char *word)
+static uint32_t choice(const struct arg_row *row, const char *text)
+{
+    const char *rest = row->choices;
+
+    for (uint32_t i = 0; *rest != '\0'; i++)
+        if (slice_is(list_word(&rest), text))
+            return i;
+    arg_error("--%s wants one of %s, not '%s'", row->name, row->choices, text);
+}
+
+static void take_value(const struct arg_row *row, char *text)
+{
+    if (row->flag != NULL) {
+        *row->flag = true;
+    } else if (row->text != NULL) {
+        *row->text = text;
+    } else if (row->secret != NULL) {
+        if ((*row->secret = strdup(text)) == NULL)
+            arg_error("not enough memory");
+        secret_word_hide(text);
+    } else if (row->u32 != NULL) {
+        *row->u32 = row->choices != NULL ? choice(row, text) : (uint32_t)whole_number(row, text);
+    } else if (row->u64 != NULL) {
+        *row->u64 = whole_number(row, text);
+    } else if (row->integer != NULL) {
+        *row->integer = (int)whole_number(row, text);
+    } else if (row->real != NULL) {
+        *row->real = arg_real(row->name, text, row->min, row->max);
+    } else if (row->take != NULL && !row->take(text, row->into)) {
+        exit(2);
+    }
+}
+
+static _Noreturn void refuse_unknown(const struct option *names, const char *word)
 {
     char name[64];
     struct nearest near;
 
     snprintf(name, sizeof name, "%.*s", (int)strcspn(word, "="), word);
     near = nearest_to(name + strspn(name, "-"));
-    for (int i = 0; i < table->count; i++)
-        nearest_consider(&near, table->rows[i].name);
+    for (; names->name != NULL; names++)
+        nearest_consider(&near, names->name);
     if (near.name != NULL)
         arg_error("no such option: %s (did you mean --%s?)", name, near.name);
     arg_error("no such option: %s", name);
 }
 
-/* Handles --help and --version, which every program has, and passes all other options to the program. */
-static _Noreturn void answer_usual(const struct arg_table *table, int id, arg_handler *take, void *into)
+int args_read(const struct arg_table *table, int argc, char **argv)
 {
-    if (id == 'V') {
-        printf("%s %s\n", table->program, version_text);
-        exit(0);
-    }
-    for (int i = 0; i < table->count; i++) {
-        if (strcmp(table->rows[i].name, "help") == 0)
-            take(into, table->rows[i].id, "help", NULL);
-    }
-    exit(0);
-}
+    enum { WORD = 1, FIRST_ROW = 256 };
+    struct option names[2 + sizeof table->rows / sizeof table->rows[0]] = {
+        {"help", no_argument, NULL, 'h'}, {"version", no_argument, NULL, 'V'}};
+    int count = 0;
 
-int args_read(const struct arg_table *table, int argc, char **argv, arg_handler *take, void *into)
-{
-    struct option names[ROWS_MAX + 2] = {0};
-    int id;
-
-    CHECK(table->count <= ROWS_MAX);
     program = table->program;
-    for (int i = 0; i < table->count; i++)
-        names[i] = (struct option){table->rows[i].name,
-                                   table->rows[i].argument != NULL ? required_argument : no_argument, NULL,
-                                   table->rows[i].id};
-    names[table->count] = (struct option){"version", no_argument, NULL, 'V'};
-    opterr = 0;
-    for (int at = 0; (id = getopt_long(argc, argv, ":h", names, &at)) != -1;) {
-        if (id == ':')
-            arg_error("%s wants a value", argv[optind - 1]);
-        if (id == '?')
-            refuse_unknown(table, argv[optind - 1]);
-        if (id == 'h' || id == 'V')
-            answer_usual(table, id, take, into);
-        take(into, id, names[at].name, optarg);
+    for (int i = 0; table->rows[i].name != NULL; i++)
+        names[2 + i] = (struct option){table->rows[i].name,
+                                       table->rows[i].argument != NULL ? required_argument : no_argument,
+                                       NULL, FIRST_ROW + i};
+    for (int id; (id = getopt_long(argc, argv, "-:h", names, NULL)) != -1;) {
+        switch (id) {
+        case WORD: argv[count++] = optarg; break;
+        case ':': arg_error("%s wants a value", argv[optind - 1]);
+        case '?': refuse_unknown(names, argv[optind - 1]);
+        case 'h': print_help(table);
+        case 'V': printf("%s %s\n", program, version_text); exit(0);
+        default: take_value(&table->rows[id - FIRST_ROW], optarg);
+        }
     }
-    return optind;
-}
-
-void args_no_more(int argc, char **argv, int from)
-{
-    if (from < argc)
-        arg_error("what is '%s'?", argv[from]);
+    while (optind < argc) /* behind "--" */
+        argv[count++] = argv[optind++];
+    return count;
 }

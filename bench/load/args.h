@@ -1,39 +1,40 @@
-/* args.h - parses a command line by a table with one row for each option. One function receives the
- * values. */
+/* args.h - parses the command line of corral-load or corral-sim by a table with one row for each option. */
 #ifndef CORRAL_BENCH_LOAD_ARGS_H
 #define CORRAL_BENCH_LOAD_ARGS_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct arg_row {
-    int id; /* at least 256, so that it differs from all letters */
     const char *name;
     const char *argument; /* NULL: the option has no value */
-    const char *help;
+    const char *help;     /* NULL: the help leaves the option out */
+    /* At most one of these gets the value: */
+    bool *flag;
+    const char **text;
+    const char **secret; /* a copy, because the original is hidden in the list of processes */
+    uint32_t *u32;       /* numbers may be written like sizes, for example 10k */
+    uint64_t *u64;
+    int *integer;
+    double *real;
+    bool (*take)(const char *value, void *into); /* prints an error and returns false if the value is wrong */
+    void *into;
+    double min, max;     /* for numbers. max 0: 2^63 */
+    const char *choices; /* with spaces between them. *u32 gets the position of the value among them */
 };
 
 struct arg_table {
-    const char *program; /* error messages and the help begin with this name */
-    const struct arg_row *rows;
-    int count;
+    const char *program;     /* error messages begin with this name */
+    const char *intro;       /* the help before the options */
+    void (*more_help)(void); /* prints the help after them. May be NULL */
+    struct arg_row rows[48];
 };
 
-/* Called for each option, in order. `value` is NULL if the option has none. */
-typedef void arg_handler(void *into, int id, const char *name, const char *value);
-
-/* Parses the command line. If it does not fit the table, prints an error and exits with 2. Moves all words
- * that are not options to the end of argv, and returns the index of the first one. */
-int args_read(const struct arg_table *table, int argc, char **argv, arg_handler *take, void *into);
-/* For programs that accept only options: prints an error and exits with 2 if there are other words. */
-void args_no_more(int argc, char **argv, int from);
-void args_print_help(const struct arg_table *table, const char *purpose);
-
-/* The following functions also print an error and exit with 2 if the value is wrong. */
+/* Parses the command line, and answers --help and --version. Moves all words that are not options to the
+ * front of argv, and returns their number. Like all functions here, prints an error and exits with 2 if
+ * something is wrong. */
+int args_read(const struct arg_table *table, int argc, char **argv);
 __attribute__((format(printf, 1, 2))) _Noreturn void arg_error(const char *format, ...);
-/* returns a copy, and hides the original in the list of processes */
-const char *arg_secret(const char *text);
-/* also accepts 10k and 5m */
-uint64_t arg_number(const char *name, const char *text, uint64_t min, uint64_t max);
-double arg_real(const char *name, const char *text, double max); /* at least 0 */
+double arg_real(const char *name, const char *text, double min, double max);
 
 #endif

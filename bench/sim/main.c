@@ -7,14 +7,12 @@
 #include "bench/sim/options.h"
 #include "bench/sim/overview.h"
 #include "bench/sim/packing.h"
-#include "bench/sim/policy_file.h"
 #include "bench/sim/regret.h"
 #include "bench/sim/sizes.h"
 #include "bench/sim/trace_files.h"
 #include "server/base/escape.h"
 #include "server/base/machine.h"
 #include "server/base/process/standard_streams.h"
-#include "server/base/process/version.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -300,21 +298,8 @@ int main(int argc, char **argv)
         .trace = {.sample = 1}, .packed = -1, .warm_up = -1, .seed = 1, .threads = machine_cores("")};
 
     standard_streams_open();
-    for (int i = 1; i < argc; i++) {
-        if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0) {
-            sim_options_help();
-            return 0;
-        }
-        if (strcmp(argv[i], "--example-policy") == 0)
-            return fputs(policy_file_example, stdout) == EOF || fflush(stdout) != 0;
-        if (strcmp(argv[i], "--version") == 0) {
-            printf("corral-sim %s\n", version_text);
-            return 0;
-        }
-    }
     o.trace.memory_max = memory_there() / 4 * 3;
-    if (!sim_options_read(&o, argc, argv))
-        return 2;
+    sim_options_read(&o, argc, argv);
     if (o.compares_traces)
         return !report_traces(&o);
     return !(o.workload_count > 1 ? report_workloads(&o) : report_one(&o));

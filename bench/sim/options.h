@@ -33,9 +33,8 @@ struct sim_options {
     uint64_t seed;
 };
 
-void sim_options_help(void);
-/* Reads options and traces in any order. Options have the form --name value or --name=value. Moves the traces
- * to the front of argv. Prints an error and returns false if an option is wrong. */
-bool sim_options_read(struct sim_options *, int argc, char **argv);
+/* Reads options and traces in any order. Moves the traces to the front of argv. If an option is wrong, prints
+ * an error and exits with 2. */
+void sim_options_read(struct sim_options *, int argc, char **argv);
 
 #endif

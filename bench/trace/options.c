@@ -111,8 +111,9 @@ static bool read_positions(const char *text, struct read_options *o)
     return has_key || refuse_columns("must name the key");
 }
 
-bool read_columns(const char *text, struct read_options *o)
+bool read_columns(const char *text, void *options)
 {
+    struct read_options *o = options;
     struct field word;
 
     if (strchr(text, '=') == NULL)
@@ -123,11 +124,13 @@ bool read_columns(const char *text, struct read_options *o)
     return true;
 }
 
-bool read_format(const char *name, enum format *format)
+bool read_format(const char *name, void *options)
 {
+    struct read_options *o = options;
+
     for (unsigned i = FORMAT_KEYS; i < FORMATS; i++)
         if (strcmp(format_names[i], name) == 0) {
-            *format = (enum format)i;
+            o->format = (enum format)i;
             return true;
         }
     fprintf(stderr,
@@ -137,8 +140,10 @@ bool read_format(const char *name, enum format *format)
     return false;
 }
 
-bool read_time_unit(const char *name, struct read_options *o)
+bool read_time_unit(const char *name, void *options)
 {
+    struct read_options *o = options;
+
     o->time_unit = name_time_unit((struct field){name, strlen(name)}, &o->time_seconds);
     if (o->time_unit == 0)
         fprintf(stderr, "%s: --time-unit '%s' is none of s ms us ns 100ns min h days\n",
@@ -146,8 +151,9 @@ bool read_time_unit(const char *name, struct read_options *o)
     return o->time_unit > 0;
 }
 
-bool read_ops(const char *text, struct read_options *o)
+bool read_ops(const char *text, void *options)
 {
+    struct read_options *o = options;
     struct field word;
 
     o->op_count = 0;
@@ -162,8 +168,10 @@ bool read_ops(const char *text, struct read_options *o)
     return true;
 }
 
-bool read_size_0(const char *text, struct read_options *o)
+bool read_size_0(const char *text, void *options)
 {
+    struct read_options *o = options;
+
     o->with_size_0 = strcmp(text, "count") == 0;
     if (o->with_size_0 || strcmp(text, "skip") == 0)
         return true;

@@ -63,13 +63,13 @@ struct read_options {
                             */
 };
 
-/* Each function parses the value of a command line option. If it is wrong, prints an error and returns
- * false. The text must live as long as the options. */
-bool read_columns(const char *text, struct read_options *);   /* "time,key,-,size" or "key=name,ttl=-" */
-bool read_format(const char *name, enum format *);            /* "csv" */
-bool read_time_unit(const char *name, struct read_options *); /* "ms" */
-bool read_ops(const char *text, struct read_options *);       /* "put,get,delete" */
-bool read_size_0(const char *text, struct read_options *);    /* "skip", "count" */
+/* Each function parses the value of a command line option into a struct read_options. If it is wrong, prints
+ * an error and returns false. The text must live as long as the options. */
+bool read_columns(const char *text, void *options);   /* "time,key,-,size" or "key=name,ttl=-" */
+bool read_format(const char *name, void *options);    /* "csv" */
+bool read_time_unit(const char *name, void *options); /* "ms" */
+bool read_ops(const char *text, void *options);       /* "put,get,delete" */
+bool read_size_0(const char *text, void *options);    /* "skip", "count" */
 
 struct reader;
 

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "server/base/text/duration.h"
+
 enum {
     AGE_MIN_MS = 100,
     AGE_MAX_MS = 24 * 3600 * 1000,
@@ -29,24 +31,12 @@ __attribute__((format(printf, 2, 3))) static bool refuse(char why[FOLLOWED_ERROR
 
 int64_t followed_read_age(struct slice word, int64_t min_ms)
 {
-    static const struct {
-        const char *name;
-        int64_t ms;
-    } units[] = {{"ms", 1}, {"s", 1000}, {"m", 60 * 1000}, {"min", 60 * 1000}, {"h", 3600 * 1000}};
-    struct slice number = {word.data, 0}, unit;
-    int64_t count;
+    char text[96];
+    int64_t ms;
 
-    while (number.len < word.len && word.data[number.len] >= '0' && word.data[number.len] <= '9')
-        number.len++;
-    unit = (struct slice){word.data + number.len, word.len - number.len};
-    if (number.len > 9 || !slice_to_i64(number, &count))
-        return 0;
-    for (unsigned i = 0; i < sizeof units / sizeof *units; i++) {
-        if (slice_is(unit, units[i].name) && count * units[i].ms >= min_ms &&
-            count * units[i].ms <= AGE_MAX_MS)
-            return count * units[i].ms;
-    }
-    return 0;
+    snprintf(text, sizeof text, "%.*s", TEXT(word));
+    return strlen(text) == word.len && duration_read(text, true, &ms) && ms >= min_ms && ms <= AGE_MAX_MS ? ms
+                                                                                                          : 0;
 }
 
 static bool read_prefixes(const char **text, const struct wish *wish, unsigned number, struct rules *r,

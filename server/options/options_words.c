@@ -2,15 +2,8 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "protocol/hex.h"
 #include "server/options/options_table.h"
-
-static int hex_digit(char c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    c = (char)tolower((unsigned char)c);
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
 
 /* Returns the character for an escape in double quotes. *at must be behind the backslash, and is moved behind
  * the escape. */
@@ -18,8 +11,8 @@ static char unescape(const char **at)
 {
     char c = **at;
 
-    if (c == 'x' && hex_digit((*at)[1]) >= 0 && hex_digit((*at)[2]) >= 0) {
-        c = (char)(hex_digit((*at)[1]) * 16 + hex_digit((*at)[2]));
+    if (c == 'x' && hex_read(*at + 1, 2) >= 0) {
+        c = (char)hex_read(*at + 1, 2);
         *at += 3;
         return c;
     }

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "protocol/hex.h"
 #include "server/traffic/traffic.h"
 
 static bool skip(struct slice *text, const char *prefix)
@@ -85,7 +86,7 @@ static uint8_t *read_word(uint8_t *from, const uint8_t *end, struct monitor_word
     while (at < end && *at != '"') {
         if (*at != '\\' || end - at < 2) {
             *to++ = *at++;
-        } else if (at[1] == 'x' && end - at >= 4 && (byte = traffic_hex_byte(at + 2)) >= 0) {
+        } else if (at[1] == 'x' && end - at >= 4 && (byte = hex_read(at + 2, 2)) >= 0) {
             *to++ = (uint8_t)byte;
             at += 4;
         } else {

@@ -76,22 +76,4 @@ static inline bool traffic_take_time(struct slice *text, int64_t *time_us)
     return true;
 }
 
-/* Returns the value of two hexadecimal digits, or -1. */
-static inline int traffic_hex_byte(const uint8_t *at)
-{
-    int value = 0;
-
-    for (int i = 0; i < 2; i++) {
-        int letter = at[i] | 0x20;
-
-        if (at[i] >= '0' && at[i] <= '9')
-            value = value * 16 + at[i] - '0';
-        else if (letter >= 'a' && letter <= 'f')
-            value = value * 16 + letter - 'a' + 10;
-        else
-            return -1;
-    }
-    return value;
-}
-
 #endif

@@ -1,5 +1,7 @@
 #include "server/traffic/watch_events.h"
 
+#include "server/base/text/percent.h"
+
 /* Returns the text between this label and the next blank. It is empty if the line has no such label. */
 static struct slice value_of(struct slice line, const char *label)
 {
@@ -19,19 +21,6 @@ static uint64_t number_of(struct slice line, const char *label, uint64_t most)
     uint64_t number;
 
     return !slice_to_u64(value_of(line, label), &number) ? 0 : number < most ? number : most;
-}
-
-struct slice watch_decode_key(struct slice text, uint8_t to[WATCH_KEY_MAX])
-{
-    size_t len = 0;
-
-    for (size_t i = 0; i < text.len && len < WATCH_KEY_MAX; len++) {
-        int byte = text.data[i] == '%' && i + 2 < text.len ? traffic_hex_byte(text.data + i + 1) : -1;
-
-        to[len] = byte >= 0 ? (uint8_t)byte : text.data[i];
-        i += byte >= 0 ? 3 : 1;
-    }
-    return (struct slice){to, len};
 }
 
 static bool read_time(struct slice line, int64_t *time_us)
@@ -87,7 +76,7 @@ static bool read_event(struct slice line, struct traffic_event *event)
 bool watch_events(struct watch_decoder *w, struct slice line, struct traffic_sink *sink)
 {
     uint8_t key[WATCH_KEY_MAX];
-    struct traffic_event event = {.key = watch_decode_key(value_of(line, " key="), key)};
+    struct traffic_event event = {.key = percent_decode(value_of(line, " key="), key, WATCH_KEY_MAX)};
     uint64_t connection = number_of(line, " cfd=", UINT64_MAX);
 
     if (slice_begins_with(line, slice_of("skipped=")))

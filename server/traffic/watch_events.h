@@ -21,8 +21,6 @@ struct watch_decoder {
     uint64_t deletes; /* the lines of that type so far */
 };
 
-/* memcached writes most characters that are not letters or digits like %3A. */
-struct slice watch_decode_key(struct slice text, uint8_t to[WATCH_KEY_MAX]);
 bool watch_line_begins(struct slice text);
 /* The line has no line end. Returns false if it says nothing about a key. */
 bool watch_events(struct watch_decoder *, struct slice line, struct traffic_sink *);

@@ -6,6 +6,7 @@
 
 #include "protocol/memcache_meta.h"
 #include "protocol/memcache_text.h"
+#include "server/base/text/percent.h"
 #include "server/command/memcache/memcache_edit.h"
 #include "server/store/visits.h"
 
@@ -29,31 +30,6 @@ const char *memcache_dump_end(enum dump_format format)
     return format == DUMP_META ? "END" : "EN";
 }
 
-static bool is_plain(uint8_t c)
-{
-    return (c >= '0' && c <= '9') || (c >= 'A' && c <= 'Z') || (c >= 'a' && c <= 'z') || c == '-' ||
-           c == '.' || c == '_' || c == '~';
-}
-
-/* Writes a key like in a URL: special characters become %HH. */
-static uint8_t *put_url(uint8_t *p, struct slice key)
-{
-    static const char hex[] = "0123456789ABCDEF";
-
-    for (size_t i = 0; i < key.len; i++) {
-        uint8_t c = key.data[i];
-
-        if (is_plain(c)) {
-            *p++ = c;
-            continue;
-        }
-        *p++ = '%';
-        *p++ = (uint8_t)hex[c >> 4];
-        *p++ = (uint8_t)hex[c & 15];
-    }
-    return p;
-}
-
 static void list_meta(struct exec *x, const struct scan_item *item)
 {
     int64_t expires = item->expires.ms != 0 ? clock_to_unix(item->expires).ms / MS : -1;
@@ -62,7 +38,7 @@ static void list_meta(struct exec *x, const struct scan_item *item)
     int len;
 
     memcpy(p, "key=", 4);
-    p = put_url(p + 4, item->key);
+    p += 4 + percent_encode(item->key, p + 4);
     len = snprintf(rest, sizeof rest,
                    " exp=%" PRId64 " la=%" PRId64 " cas=%" PRIu64 " fetch=%s cls=1 size=%zu\n", expires,
                    clock_to_unix(x->now).ms / MS, item->cas, item->fetched ? "yes" : "no",

@@ -4,6 +4,9 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "protocol/hex.h"
+#include "server/base/text/percent.h"
+
 static const char place[] = "{key}";
 
 /* ---- the parts of a URL ---- */
@@ -81,43 +84,7 @@ bool http_url_name(const char *url, char name[HTTP_NAME_MAX], int *port)
 
 /* ---- escaping ---- */
 
-static bool is_alphanumeric(uint8_t c)
-{
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
-}
-
-static bool is_unreserved(uint8_t c)
-{
-    return is_alphanumeric(c) || c == '-' || c == '.' || c == '_' || c == '~';
-}
-
-static char *escape(char *to, struct slice key)
-{
-    static const char hex[] = "0123456789ABCDEF";
-
-    for (size_t i = 0; i < key.len; i++) {
-        uint8_t c = key.data[i];
-
-        if (is_unreserved(c)) {
-            *to++ = (char)c;
-        } else {
-            *to++ = '%';
-            *to++ = hex[c >> 4];
-            *to++ = hex[c & 15];
-        }
-    }
-    return to;
-}
-
 /* ---- "." and ".." ---- */
-
-static int digit(uint8_t c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    c |= 0x20;
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
 
 /* Decodes an escape at the end of the text. Returns the new length, or 0 if there is none. Two bytes that
  * begin with C0 or C1 are invalid in UTF-8, but some decoders accept them as an ASCII character. */
@@ -125,8 +92,8 @@ static size_t decode_end(uint8_t *text, size_t len)
 {
     uint8_t *end = text + len;
 
-    if (len >= 3 && end[-3] == '%' && digit(end[-2]) >= 0 && digit(end[-1]) >= 0) {
-        end[-3] = (uint8_t)(digit(end[-2]) << 4 | digit(end[-1]));
+    if (len >= 3 && end[-3] == '%' && hex_read(end - 2, 2) >= 0) {
+        end[-3] = (uint8_t)hex_read(end - 2, 2);
         return len - 2;
     }
     if (len >= 2 && (end[-2] & 0xfe) == 0xc0 && (end[-1] & 0xc0) == 0x80) {
@@ -197,7 +164,7 @@ static bool leads_out(const char *from, const char *to, uint8_t *scratch)
 static bool fits_host(struct slice key)
 {
     for (size_t i = 0; i < key.len; i++) {
-        if (!is_unreserved(key.data[i]))
+        if (!percent_is_unreserved(key.data[i]))
             return false;
     }
     return true;
@@ -225,7 +192,7 @@ char *http_url_new(const char *url, struct slice key, const char **why)
     if (made == NULL)
         return NULL;
     memcpy(made, url, before);
-    end = escape(made + before, key);
+    end = made + before + percent_encode(key, made + before);
     strcpy(end, at + sizeof place - 1);
     *why = refusal(made, made + before, end, key, (uint8_t *)made + room);
     if (*why != NULL) {

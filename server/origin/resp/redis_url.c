@@ -1,11 +1,10 @@
 #include "server/origin/resp/redis_url.h"
 
-#include <ctype.h>
 #include <stddef.h>
 #include <string.h>
 #include <strings.h>
 
-#include "protocol/bytes.h"
+#include "server/base/text/percent.h"
 
 enum { PORT = 6379, DB_MAX = 1000000 };
 
@@ -33,29 +32,15 @@ static char *keep(char **room, const char *text, size_t len)
 
 /* ---- user and password ---- */
 
-static int hex(char c)
-{
-    return isdigit((unsigned char)c) ? c - '0' : tolower((unsigned char)c) - 'a' + 10;
-}
-
 /* Decodes escapes. Returns NULL if the result contains a zero byte. */
 static char *decode(char **room, const char *text, size_t len)
 {
-    char *kept = keep(room, text, len), *to = kept;
+    char *kept = *room;
 
-    for (const char *from = kept; *from != '\0'; from++) {
-        if (*from == '%' && isxdigit((unsigned char)from[1]) && isxdigit((unsigned char)from[2])) {
-            *to++ = (char)(hex(from[1]) << 4 | hex(from[2]));
-            from += 2;
-            if (to[-1] == '\0')
-                return NULL;
-        } else {
-            *to++ = *from;
-        }
-    }
-    *to = '\0';
-    *room = to + 1;
-    return kept;
+    len = percent_decode((struct slice){(const uint8_t *)text, len}, kept, len).len;
+    kept[len] = '\0';
+    *room += len + 1;
+    return strlen(kept) == len ? kept : NULL;
 }
 
 /* Reads the text between `from` and `at`. As in redis-cli, a text without a colon is a password. A user with

@@ -6,10 +6,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #include "protocol/bytes.h"
 #include "server/base/check.h"
+#include "server/base/text/duration.h"
 #include "server/options/options_table.h"
 
 const struct tool_command tool_commands[TOOL_COMMANDS] = {
@@ -36,45 +36,13 @@ const struct tool_command *tool_command_find(const char *name)
 
 /* ---- values ---- */
 
-static bool is_listed(const char *list, const char *word, int (*compare)(const char *, const char *, size_t))
+static bool is_listed(const char *list, const char *word)
 {
     for (struct slice one; (one = list_word(&list)).len > 0;) {
-        if (one.len == strlen(word) && compare((const char *)one.data, word, one.len) == 0)
+        if (slice_is(one, word))
             return true;
     }
     return false;
-}
-
-/* Returns 0 if the word is no unit of time. */
-static double unit_ms(const char *word)
-{
-    static const struct {
-        const char *names;
-        double ms;
-    } units[] = {{"ms", 1},
-                 {"s sec secs second seconds", 1e3},
-                 {"m min mins minute minutes", 60e3},
-                 {"h hour hours", 3600e3},
-                 {"d day days", 86400e3}};
-
-    for (size_t i = 0; i < sizeof units / sizeof *units; i++) {
-        if (is_listed(units[i].names, word, strncasecmp))
-            return units[i].ms;
-    }
-    return 0;
-}
-
-static bool read_time(const char *text, bool needs_unit, int64_t *ms)
-{
-    const double forever_ms = 1e15; /* scripts write a row of nines for "no limit" */
-    char *end;
-    double number = strtod(text, &end);
-    double unit = *end == '\0' && (!needs_unit || number == 0) ? 1e3 : unit_ms(end + (*end == ' '));
-
-    if (end == text || !isfinite(number) || number < 0 || unit == 0)
-        return false;
-    *ms = (int64_t)(number * unit < forever_ms ? number * unit + 0.5 : forever_ms);
-    return *ms > 0 || number == 0;
 }
 
 static bool read_integer(const char *text, int64_t *integer)
@@ -104,7 +72,7 @@ static bool read_kind(const struct tool_option *o, const char *text, struct arg 
         return read_integer(text, &value->integer) && value->integer >= 1 && value->integer <= UINT16_MAX;
     case ARG_INTEGER: return read_integer(text, &value->integer);
     case ARG_NUMBER: return read_number(text, &value->number);
-    case ARG_TIME: return read_time(text, o->needs_unit, &value->ms);
+    case ARG_TIME: return duration_read(text, o->needs_unit, &value->ms);
     case ARG_SIZE: return option_parse_size(text, &value->bytes);
     }
     CHECK_UNREACHABLE();
@@ -125,7 +93,7 @@ static double magnitude(const struct tool_option *o, const char *text)
 bool tool_option_read(const struct tool_option *o, const char *text, struct arg *value)
 {
     value->text = text;
-    value->is_choice = o->choices != NULL && is_listed(o->choices, text, strncmp);
+    value->is_choice = o->choices != NULL && is_listed(o->choices, text);
     if (value->is_choice)
         return true;
     return read_kind(o, text, value) && (o->min == NULL || magnitude(o, text) >= magnitude(o, o->min)) &&

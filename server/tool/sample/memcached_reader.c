@@ -11,6 +11,7 @@
 
 #include "server/base/check.h"
 #include "server/base/clock.h"
+#include "server/base/text/percent.h"
 #include "server/pack/pack.h"
 #include "server/tool/import/must.h"
 #include "server/traffic/watch_events.h"
@@ -152,7 +153,9 @@ static void read_listed(const char *line, struct listed_key *key)
     const char *name = line + strlen("key=");
     uint64_t size = number_after(line, " size=");
 
-    key->len = watch_decode_key((struct slice){(const uint8_t *)name, strcspn(name, " ")}, key->name).len;
+    key->len =
+        percent_decode((struct slice){(const uint8_t *)name, strcspn(name, " ")}, key->name, sizeof key->name)
+            .len;
     key->value_len = size > ITEM_BYTES + key->len ? (uint32_t)(size - ITEM_BYTES - key->len) : 0;
     key->expires = number_after(line, " exp=");
     key->was_fetched = strstr(line, " fetch=yes") != NULL;
