@@ -140,3 +140,9 @@ END
     [ "$status" -eq 1 ]
     [[ "$output" == *"no server at"* ]]
 }
+
+@test "corral-load reads numbers with k or m, and names a wrong one" {
+    run -0 "$CORRAL_BIN/corral-load" --rate 50k --keys 2m --version
+    run -2 "$CORRAL_BIN/corral-load" --connections 2m --version
+    [[ $output == *"--connections wants a number from 1 to 100000, not '2m'"* ]]
+}

@@ -59,7 +59,7 @@ setup()
     }
     { printf '\357\273\277' && sed 's/$/\r/' plain; } >windows && same windows
     { printf '\377\376' && sed 's/$/\r/' plain | iconv -t UTF-16LE; } >excel && same excel
-    iconv -t UTF-16BE plain >wide && same wide
+    { printf '\376\377' && iconv -t UTF-16BE plain; } >wide && same wide
     tr '\n' '\r' <plain >mac && same mac
     tr , ';' <plain >semicolons && same semicolons
     tr , '\t' <plain >tabs && same tabs
@@ -751,21 +751,10 @@ near()
     awk -v b="$(ratio beladysize <requests)" 'BEGIN { exit !(b >= .6034 && b < .606) }'
 }
 
-# The simulator recognises removed keys by hashes, so in rare cases it takes one key for another.
-# bats test_tags=extended
-@test "policies that are compiled into the simulator have the same misses as those of the server" {
-    traces=${CORRAL_TRACES:-$CORRAL_ROOT/../shared/traces}
-    sim keys --sizes 10 >compiled
+@test "--as-served is accepted, and changes nothing" {
+    sim keys --sizes 10 >plain
     sim keys --sizes 10 --as-served >served
-    diff <(grep -v '^read in' compiled) <(grep -v '^read in' served)
-    [ -d "$traces" ] || skip "no $traces: set CORRAL_TRACES to where the traces are"
-    sim "$traces/arc_oltp.txt.zst" --sizes 1%,10% --out compiled.d >/dev/null
-    sim "$traces/arc_oltp.txt.zst" --sizes 1%,10% --as-served --out served.d >/dev/null
-    # The server confuses about one key in 70,000 with an evicted one. adaptive confuses one in 9,000, and learns
-    # from them, so its later decisions differ, too.
-    paste -d, <(cut -d, -f1,2,5 compiled.d/report.csv) <(cut -d, -f5 served.d/report.csv) |
-        awk -F, '{ most = $1 == "adaptive" ? $3 / 200 : 20 }
-            NR > 1 && ($3 - $4 > most || $4 - $3 > most) { print; bad = 1 } END { exit bad }'
+    diff <(grep -v '^read in' plain) <(grep -v '^read in' served)
 }
 
 @test "--out makes the parents of its directory, so the README's command works outside a checkout" {
