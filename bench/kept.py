@@ -12,11 +12,15 @@ and again. The last row is a server for the pages alone, with the memory that th
 import itertools
 import os
 import random
-import socket
 import subprocess
 import sys
 import tempfile
-import time
+from pathlib import Path
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "tests"))
+from lib.client import Client  # noqa: E402
+from lib.resp import ReplyError  # noqa: E402
+from lib.waiting import until  # noqa: E402
 
 os.chdir(os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 PORT = int(os.environ.get("BENCH_PORT", "20000"))
@@ -25,30 +29,10 @@ MEMORY, SESSIONS, JOBS, PAGES, PAGE = 512 << 20, 50000, 100000, 1000000, 4096
 AT_ONCE, SKEW = 100, 0.6
 
 
-def request(*words):
-    return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in words)
-
-
-class Client:
-    def __init__(self, database):
-        for _ in range(100):
-            try:
-                self.socket = socket.create_connection(("127.0.0.1", PORT))
-                break
-            except OSError:
-                time.sleep(0.1)
-        self.replies = self.socket.makefile("rb", 1 << 20)
-        self.ask([request(b"SELECT", database)])
-
-    def ask(self, requests):
-        self.socket.sendall(b"".join(requests))
-        return [self.reply() for _ in requests]
-
-    def reply(self):
-        line = self.replies.readline()
-        if line[:1] != b"$" or line[1:2] == b"-":
-            return None if line[1:2] == b"-" and line[:1] == b"$" else line[:-2]
-        return self.replies.read(int(line[1:]) + 2)[:-2]
+def connect(database):
+    client = until("the server listens", lambda: Client(PORT, raises=False), ignoring=(OSError,))
+    client("SELECT", database)
+    return client
 
 
 def batches(items, size=AT_ONCE):
@@ -59,9 +43,9 @@ def batches(items, size=AT_ONCE):
 
 def fill(sessions, jobs):
     for batch in batches(range(SESSIONS)):
-        sessions.ask([request(b"SET", b"session:%d" % i, b"s" * 500, b"EX", b"1800") for i in batch])
+        sessions.pipeline([(b"SET", b"session:%d" % i, b"s" * 500, b"EX", b"1800") for i in batch])
     for batch in batches(range(JOBS)):
-        jobs.ask([request(b"LPUSH", b"queue:%d" % (i % 10), b"%09d" % i + b"j" * 200) for i in batch])
+        jobs.pipeline([(b"LPUSH", b"queue:%d" % (i % 10), b"%09d" % i + b"j" * 200) for i in batch])
 
 
 def read_pages(client, sessions):
@@ -70,13 +54,13 @@ def read_pages(client, sessions):
     written, refused, renewed, seen = 0, 0, 0, []
     while written * PAGE < 10 * MEMORY:
         pages = [b"page:%d" % int(PAGES * dice.random() ** (1 / (1 - SKEW))) for _ in range(AT_ONCE)]
-        missing = [page for page, found in zip(pages, client.ask([request(b"GET", page) for page in pages])) if found is None]
-        replies = client.ask([request(b"SET", page, value, b"EX", b"86400") for page in missing]) if missing else []
-        refused += sum(reply[:1] == b"-" for reply in replies)
+        missing = [page for page, found in zip(pages, client.pipeline([(b"GET", page) for page in pages])) if found is None]
+        replies = client.pipeline([(b"SET", page, value, b"EX", b"86400") for page in missing]) if missing else []
+        refused += sum(isinstance(reply, ReplyError) for reply in replies)
         written += len(missing)
         seen.append(1 - len(missing) / AT_ONCE)
         if sessions:
-            sessions.ask([request(b"EXPIRE", b"session:%d" % ((renewed + i) % SESSIONS), b"1800") for i in range(20)])
+            sessions.pipeline([(b"EXPIRE", b"session:%d" % ((renewed + i) % SESSIONS), b"1800") for i in range(20)])
             renewed += 20
     late = seen[len(seen) // 2:]
     return sum(late) / len(late), refused
@@ -86,20 +70,20 @@ def measure(name, words, with_others=True):
     with tempfile.TemporaryDirectory() as folder:
         server = subprocess.Popen(words, cwd=folder, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         try:
-            cache, sessions, jobs = Client(b"0"), Client(b"0"), Client(b"1")
+            cache, sessions, jobs = connect(0), connect(0), connect(1)
             if with_others:
                 fill(sessions, jobs)
             ratio, refused = read_pages(cache, sessions if with_others else None)
-            left = sum(sum(reply == b":1" for reply in sessions.ask([request(b"EXISTS", b"session:%d" % i) for i in batch]))
+            left = sum(sum(sessions.pipeline([(b"EXISTS", b"session:%d" % i) for i in batch]))
                        for batch in batches(range(SESSIONS)))
-            queued = sum(int(reply[1:]) for reply in jobs.ask([request(b"LLEN", b"queue:%d" % i) for i in range(10)]))
-            info = sessions.ask([request(b"INFO", b"memory")])[0].decode()
+            queued = sum(jobs.pipeline([(b"LLEN", b"queue:%d" % i) for i in range(10)]))
+            info = sessions.info("memory")
         finally:
             server.terminate()
             server.wait()
     cells = ["%d" % (SESSIONS - left), "%d" % (JOBS - queued)] if with_others else ["", ""]
     print("| %s | %s | %s | %.1f %% | %d |" % (name, *cells, 100 * ratio, refused), flush=True)
-    return next((int(line.split(":")[1]) for line in info.splitlines() if line.startswith("kept_bytes:")), 0)
+    return int(info.get("kept_bytes", 0))
 
 
 def corral(*options):

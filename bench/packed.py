@@ -41,6 +41,7 @@ os.chdir(os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 sys.path.insert(1, "tests")
 from lib import servers as launcher
 from lib.client import Client
+from lib.resp import encode as request
 
 CORRALD = os.environ.get("BENCH_CORRALD", "bin/corrald")
 PORT = int(os.environ.get("BENCH_PORT", "20000"))
@@ -98,10 +99,6 @@ SETS = {
 
 # ---- the servers ----
 
-def request(*words):
-    return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in words)
-
-
 def key(number):
     return b"object:of:an:app:%010d" % number
 
@@ -117,13 +114,14 @@ class Server:
         for _ in range(100):
             try:
                 self.links = [socket.create_connection(("127.0.0.1", port)) for _ in range(CONNECTIONS)]
+                self.client = Client(port)
                 return
             except OSError:
                 time.sleep(0.1)
         sys.exit(words[0] + " does not start")
 
     def stop(self):
-        for link in self.links:
+        for link in *self.links, self.client:
             link.close()
         self.process.terminate()
         self.process.wait()
@@ -142,11 +140,7 @@ class Server:
                 tail = (tail + some)[-len(end):]
 
     def info(self, field):
-        self.links[0].sendall(request(b"INFO", b"all"))
-        text = b""
-        while field + b":" not in text or not text.endswith(b"\r\n"):
-            text += self.links[0].recv(1 << 20)
-        return int(text.split(field + b":")[1].split()[0])
+        return int(self.client.info("all")[field.decode()])
 
     def cpu_ns(self):
         return sum(int(open(task).read().split()[0])
@@ -159,11 +153,6 @@ PING, PONG = request(b"PING", b"the-end"), b"$7\r\nthe-end\r\n"
 def corral(pack, port, megabytes):
     return [CORRALD, "--port", str(port), "--memcache-port", "0", "--http-port", "0", "--threads", "1",
             "--maxmemory", "%dmb" % megabytes, "--pack", pack]
-
-
-def count(server):
-    server.links[0].sendall(request(b"DBSIZE"))
-    return int(server.links[0].recv(100)[1:])
 
 
 def await_packed(server):
@@ -210,7 +199,7 @@ def bytes_each(name, values, directory):
             text += server.links[0].recv(1 << 20)
         items = int(text.split(b"STAT curr_items ")[1].split()[0])
     else:
-        items = count(server)
+        items = server.client("DBSIZE")
     server.stop()
     return LIMIT_MB * 1048576 / items
 

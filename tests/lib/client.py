@@ -48,10 +48,11 @@ class Connection:
 class Client(Connection):
     """Call it with the words of a request. Strings come back as bytes, or as str if `text` is set.
 
-    An error reply raises ReplyError, even inside an array. With `raises=False`, it is returned in its place."""
+    An error reply raises ReplyError, even inside an array. With `raises=False`, it is returned in its place.
+    With `verbatim`, replies of one line keep their type (see Decoder), so that comparisons of servers miss less."""
 
     def __init__(self, address: Address, timeout: float | None = TIMEOUT_S, *, text: bool = False, raises: bool = True,
-                 source: str | None = None) -> None:
+                 verbatim: bool = False, source: str | None = None) -> None:
         super().__init__(address, timeout, source)
         errors: list[ReplyError] = []
 
@@ -59,7 +60,9 @@ class Client(Connection):
             errors.append(ReplyError(as_text(message)))
             return errors[-1]
 
-        self.decoder = Decoder(as_text, error=note_error) if text else Decoder(error=note_error)
+        self.decoder = Decoder(error=note_error, verbatim=verbatim)
+        if text:
+            self.decoder.string = as_text
         self.errors, self.raises = errors, raises
         self.on_push: Callable[[Push], object] = lambda _: None
 

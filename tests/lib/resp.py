@@ -58,15 +58,19 @@ def read_bytes(file: io.BufferedIOBase, length: int) -> bytes:
 
 
 class Decoder:
-    """The arguments convert these kinds of replies. As in RESP2, maps are flat lists, and doubles are strings."""
+    """The arguments convert these kinds of replies. As in RESP2, maps are flat lists, and doubles are strings.
+
+    With `verbatim`, a reply of one line is a string that includes its type: +OK, -ERR ..., :1, $-1 or *-1."""
 
     def __init__(self, string: Convert = bytes, integer: Convert = int,
-                 error: Convert = lambda text: ReplyError(as_text(text))) -> None:
-        self.string, self.integer, self.error = string, integer, error
+                 error: Convert = lambda text: ReplyError(as_text(text)), verbatim: bool = False) -> None:
+        self.string, self.integer, self.error, self.verbatim = string, integer, error, verbatim
 
     def read(self, file: io.BufferedIOBase) -> Any:
         line = read_line(file)
         kind, rest = line[:1], line[1:]
+        if self.verbatim and (kind in (b"+", b"-", b":", b",", b"(", b"#", b"_") or rest == b"-1"):
+            return self.string(line)
         if kind in (b"$", b"="):
             return None if rest == b"-1" else self.string(read_bytes(file, int(rest) + 2)[4 if kind == b"=" else 0:-2])
         if kind == b":":

@@ -33,6 +33,10 @@ class Basics(unittest.TestCase):
                 self.assertRaises(Incomplete, Decoder().parse, data[:length])
         self.assertRaises(ValueError, Decoder().parse, b"END\r\n")
 
+    def test_verbatim_replies_keep_their_types(self) -> None:
+        reply, _ = Decoder(verbatim=True).parse(b"*6\r\n+OK\r\n$2\r\nOK\r\n:1\r\n-ERR x\r\n$-1\r\n*-1\r\n")
+        self.assertEqual(reply, [b"+OK", b"OK", b":1", b"-ERR x", b"$-1", b"*-1"])
+
     def test_timeout_has_the_details(self) -> None:
         with self.assertRaisesRegex(TimeoutError, "until it rains\nsunny"):
             until("it rains", lambda: False, 0, details=lambda: "sunny")

@@ -10,20 +10,13 @@ import random
 import socket
 import sys
 import time
+from pathlib import Path
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
+from lib.client import Client  # noqa: E402
 
 
-class Node:
-    def __init__(self, address):
-        self.socket = socket.create_connection(address.rsplit(":", 1), timeout=120)
-        self.file = self.socket.makefile("rb")
-
-    def ask(self, *words):
-        self.socket.sendall(b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in words))
-        line = self.file.readline()
-        if line[:1] == b"$" and line != b"$-1\r\n":
-            return self.file.read(int(line[1:]) + 2)[:-2]
-        return line[:-2]
-
+class Node(Client):
     def has_ended(self):
         """Returns true if the other side has closed the connection since the last reply."""
         self.socket.setblocking(False)
@@ -42,7 +35,7 @@ def connect(nodes, address):
         return nodes[address]
     nodes.pop(address, None)
     try:
-        nodes[address] = Node(address)
+        nodes[address] = Node(tuple(address.rsplit(":", 1)), 120, verbatim=True)
     except OSError:
         return None
     return nodes[address]
@@ -55,7 +48,7 @@ def main():
     keys = list(values)
 
     for key in keys:
-        assert connect(nodes, addresses[0]).ask(b"SET", key, values[key]) == b"+OK"
+        assert connect(nodes, addresses[0])(b"SET", key, values[key]) == b"+OK"
     open(ready, "w").close()
     while not os.path.exists(stop):
         key, address = random.choice(keys), random.choice(addresses)
@@ -66,7 +59,7 @@ def main():
         began = time.monotonic()
         wanted = b"+OK" if writes_it else values[key]
         try:
-            answer = node.ask(b"SET", key, b"%d" % writes) if writes_it else node.ask(b"GET", key)
+            answer = node(b"SET", key, b"%d" % writes) if writes_it else node(b"GET", key)
         except OSError as broken:
             answer = str(broken).encode()
         took = time.monotonic() - began

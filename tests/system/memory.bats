@@ -203,14 +203,14 @@ peak_within()
     ! sanitized || skip "a sanitizer has its own allocator"
     start_node --threads 2 --maxmemory 256mb --pack no
     [[ $(info mem_allocator) == jemalloc* ]] || skip "built without jemalloc"
-    python3 - "$PORT" "$PID" <<'END'
-import random, socket, sys
+    PYTHONPATH=$CORRAL_ROOT/tests python3 - "$PORT" "$PID" <<'END'
+import random, sys
+from lib.client import Client
 dice, value = random.Random(1), bytes(200000)
-with socket.create_connection(("127.0.0.1", int(sys.argv[1])), 30) as node:
+with Client(sys.argv[1], 30) as node:
     for key in range(10000):
         size = dice.randrange(66000, 200000)
-        node.sendall(b"*3\r\n$3\r\nSET\r\n$5\r\n%05d\r\n$%d\r\n%s\r\n" % (key, size, value[:size]))
-        assert node.recv(100) == b"+OK\r\n"
+        assert node("SET", "%05d" % key, value[:size]) == b"OK"
         with open("/proc/%s/status" % sys.argv[2]) as status:
             without_files_kb = int(status.read().split("RssAnon:")[1].split()[0])
         assert without_files_kb < 256 * 1024 * 1.02, (key, without_files_kb)

@@ -76,14 +76,15 @@ shows() { [ "$(shown)" = "$1" ]; }
 
 @test "values of all lengths and long pipelines arrive unchanged" {
     start_tls --tls-auth-clients no
-    python3 - "$TLS_PORT" "$DIR/node.pem" <<'END'
+    PYTHONPATH=$CORRAL_ROOT/tests python3 - "$TLS_PORT" "$DIR/node.pem" <<'END'
 import asyncio, hashlib, ssl, sys
+from lib.resp import encode, encode_all
 def value(n): return (hashlib.sha256(str(n).encode()).hexdigest() * (n // 64 + 1)).encode()[:n]
 lengths = [0, 1, 100, 16383, 16384, 16385, 70000, 3 << 20] + list(range(0, 9000, 7))
 async def ask(to):
     for n in lengths:
-        to.write(b"*3\r\n$3\r\nSET\r\n$%d\r\n%d\r\n$%d\r\n%s\r\n" % (len(str(n)), n, n, value(n)))
-    to.write(b"".join(b"*2\r\n$3\r\nGET\r\n$%d\r\n%d\r\n" % (len(str(n)), n) for n in lengths))
+        to.write(encode("SET", n, value(n)))
+    to.write(encode_all(("GET", n) for n in lengths))
     await to.drain()
 async def main():
     context = ssl.create_default_context(cafile=sys.argv[2])

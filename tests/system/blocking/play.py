@@ -4,34 +4,23 @@
 play.py stories.txt REDIS_PORT PORT...    clients connect to the nodes at PORT... in turn"""
 import re
 import shlex
-import socket
 import sys
 import time
+from pathlib import Path
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[2]))
+from lib.client import Client  # noqa: E402
 
 PATIENCE = 60  # seconds to wait for a reply
 
 
-class Client:
+class Player(Client):
     def __init__(self, port):
-        self.socket = socket.create_connection(("127.0.0.1", port), timeout=PATIENCE)
-        self.file = self.socket.makefile("rb")
-        self.port, self.id = port, self.ask("CLIENT", "ID")[1:]
-
-    def send(self, words):
-        words = [w.encode() for w in words]
-        self.socket.sendall(b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in words))
+        super().__init__(port, PATIENCE, text=True, verbatim=True)
+        self.port, self.id = port, self("CLIENT", "ID")[1:]
 
     def read(self):
-        line = self.file.readline().decode().rstrip("\r\n")
-        if line[:1] == "$" and line != "$-1":
-            return self.file.read(int(line[1:]) + 2)[:-2].decode()
-        if line[:1] in ("*", "%", "~") and line != "*-1":
-            return [self.read() for _ in range(int(line[1:]) * (2 if line[0] == "%" else 1))]
-        return line
-
-    def ask(self, *words):
-        self.send(words)
-        return self.read()
+        return self.receive(1)[0]
 
 
 class Place:
@@ -39,18 +28,18 @@ class Place:
 
     def __init__(self, ports):
         self.ports = ports
-        self.watchers = [Client(port) for port in ports]
-        self.server = self.watchers[0].ask("INFO", "server")
+        self.watchers = [Player(port) for port in ports]
+        self.server = self.watchers[0]("INFO", "server")
         self.clients = {}
 
     def client(self, name):
         if name not in self.clients:
-            self.clients[name] = Client(self.ports[len(self.clients) % len(self.ports)])
+            self.clients[name] = Player(self.ports[len(self.clients) % len(self.ports)])
         return self.clients[name]
 
     def waits(self):
         """Returns how many clients wait for keys. The node that has a key counts them."""
-        infos = [watcher.ask("INFO", "clients") for watcher in self.watchers]
+        infos = [watcher("INFO", "clients") for watcher in self.watchers]
         if "server_name:corral" not in self.server:  # Redis counts a key only once in total_blocking_keys
             return int(re.search(r"blocked_clients:(\d+)", infos[0])[1])
         return sum(int(re.search(r"total_blocking_keys:(\d+)|$", i)[1] or re.search(r"blocked_clients:(\d+)", i)[1])
@@ -59,7 +48,7 @@ class Place:
     def is_blocked(self, client):
         """Returns true if the client waits. Only the node to which it is connected knows this."""
         watcher = self.watchers[self.ports.index(client.port)]
-        return re.search(r"flags=\w*b", watcher.ask("CLIENT", "LIST", "ID", client.id)) is not None
+        return re.search(r"flags=\w*b", watcher("CLIENT", "LIST", "ID", client.id)) is not None
 
     def until(self, holds):
         end = time.monotonic() + PATIENCE
@@ -70,10 +59,9 @@ class Place:
 
     def anew(self):
         for client in self.clients.values():
-            client.socket.close()
-            client.file.close()
+            client.close()
         self.clients = {}
-        self.watchers[0].ask("FLUSHALL")
+        self.watchers[0]("FLUSHALL")
         self.until(lambda: self.waits() == 0)
 
     def do(self, name, deed, text):
@@ -86,8 +74,7 @@ class Place:
         before = self.waits()
         if deed == "~":
             self.clients.pop(name)
-            client.socket.close()
-            client.file.close()
+            client.close()
             return self.until(lambda: self.waits() < before)
         for request in text.split(" ; "):
             client.send([re.sub("^[a-z]$", r"{q}\g<0>", word) for word in shlex.split(request)])

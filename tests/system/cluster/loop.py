@@ -15,39 +15,28 @@ import socket
 import sys
 import threading
 import time
+from pathlib import Path
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[2]))
+from lib.resp import Decoder, as_text, encode, encode_all  # noqa: E402
 
 
 class Resp:
+    """It takes a connection and not a port, because the simulator passes its own sockets."""
+    decoder = Decoder(integer=bytes, error=as_text)
+
     def __init__(self, connection):
         self.socket = connection
         self.file = self.socket.makefile("rb")
 
     def run(self, operations):
         """Sends all operations, and then reads the replies: ("value", bytes or None) or ("error", text) for each."""
-        out = []
-        for verb, key, value in operations:
-            words = [verb, key] + ([value] if value is not None else [])
-            out.append(b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in words))
-        self.socket.sendall(b"".join(out))
+        self.socket.sendall(encode_all([word for word in words if word is not None] for words in operations))
         return [self.reply() for _ in operations]
 
     def reply(self):
-        line = self.file.readline()
-        if not line.endswith(b"\r\n"):
-            raise OSError("the connection ended")
-        if line[:1] == b"-":
-            return "error", line.decode()
-        if line[:1] == b"*":
-            return "value", [self.reply()[1] for _ in range(int(line[1:]))]
-        if line[:1] != b"$":
-            return "value", line[1:-2]
-        length = int(line[1:])
-        if length < 0:
-            return "value", None
-        data = self.file.read(length + 2)
-        if len(data) < length + 2:
-            raise OSError("the connection ended")
-        return "value", data[:-2]
+        reply = self.decoder.read(self.file)
+        return "error" if isinstance(reply, str) else "value", reply
 
 
 class Memcached(Resp):
@@ -183,9 +172,8 @@ class Player:
 
     def read_many(self, port):
         chosen = self.dice.sample(range(len(self.keys)), min(self.DEPTH, len(self.keys)))
-        rest = b"".join(b"$%d\r\n%s\r\n" % (len(self.keys[at]), self.keys[at]) for at in chosen)
         link = self.link(port)
-        link.socket.sendall(b"*%d\r\n$4\r\nMGET\r\n" % (1 + len(chosen)) + rest)
+        link.socket.sendall(encode("MGET", *(self.keys[at] for at in chosen)))
         kind, got = link.reply()
         for i, at in enumerate(chosen):
             self.judge(port, b"GET", at, None, kind, got if kind == "error" else got[i])

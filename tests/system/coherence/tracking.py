@@ -4,54 +4,31 @@
 After a change, it must get an invalidation for each key that it has read, by name or for "all" keys. How often it
 comes does not matter. A PING after that shows that no other invalidation has come. The program ends with 0, or says
 what was wrong."""
-import socket
 import sys
 import time
+from pathlib import Path
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[2]))
+from lib.client import Client  # noqa: E402
+from lib.resp import Push  # noqa: E402
 
 PATIENCE_S = 60
 READ = "redis.call('GET', KEYS[1]) "
 
 
-class Client:
+class Tracker(Client):
     def __init__(self, port):
-        self.socket = socket.create_connection(("127.0.0.1", int(port)), PATIENCE_S)
-        self.file = self.socket.makefile("rb")
+        super().__init__(port, PATIENCE_S, text=True, raises=False)
         self.heard = []  # names of invalid keys; None means all keys
         self.ever_heard = set()
+        self.on_push = self.note
         self.call("HELLO", 3)
 
-    def send(self, *words):
-        parts = [str(w).encode() for w in words]
-        self.socket.sendall(b"*%d\r\n" % len(parts) + b"".join(b"$%d\r\n%s\r\n" % (len(p), p) for p in parts))
+    call = Client.__call__
 
-    def read(self):
-        line = self.file.readline()
-        if not line:
-            sys.exit("the node has hung up")
-        kind, rest = line[:1], line[1:-2]
-        if kind in (b"$", b"="):
-            return self.file.read(int(rest) + 2)[:-2].decode() if int(rest) >= 0 else None
-        if kind in (b"*", b">", b"~"):
-            items = [self.read() for _ in range(int(rest))] if int(rest) >= 0 else None
-            if kind == b">":
-                self.heard += items[1] if items[1] is not None else [None]
-                self.ever_heard.update(self.heard)
-                return self
-            return items
-        if kind == b"%":
-            return {self.read(): self.read() for _ in range(int(rest))}
-        if kind == b"_":
-            return None
-        return int(rest) if kind == b":" else rest.decode()
-
-    def answer(self):
-        while (got := self.read()) is self:
-            pass
-        return got
-
-    def call(self, *words):
-        self.send(*words)
-        return self.answer()
+    def note(self, push):
+        self.heard += push[1] if push[1] is not None else [None]
+        self.ever_heard.update(self.heard)
 
     def transaction(self, *requests):
         for words in (("MULTI",), *requests):
@@ -70,8 +47,10 @@ class Client:
             for name in self.heard:
                 left = set() if name is None else left - {name}
             self.heard = []
-            if left and self.read() is not self:
-                sys.exit("an answer that nobody asked for")
+            if left:
+                if not isinstance(push := self.decoder.read(self.file), Push):
+                    sys.exit("an answer that nobody asked for")
+                self.note(push)
 
     def heard_by_now(self):
         self.call("PING")
@@ -86,7 +65,7 @@ def expect(want, got, what):
 
 def changes(mode, ports, *options):
     """Reads keys at the first node in one of several ways. Other clients change them at the other nodes."""
-    reader, writers = Client(ports[0]), [Client(port) for port in ports]
+    reader, writers = Tracker(ports[0]), [Tracker(port) for port in ports]
     keys = [f"{mode}:{i}" for i in range(60)]
     expect("OK", reader.call("CLIENT", "TRACKING", "ON", *options), "CLIENT TRACKING")
     for round_ in range(3):
@@ -120,7 +99,7 @@ def changes(mode, ports, *options):
 
 
 def noloop(ports):
-    reader, writer = Client(ports[0]), Client(ports[-1])
+    reader, writer = Tracker(ports[0]), Tracker(ports[-1])
     keys = [f"noloop:{i}" for i in range(60)]
     reader.call("CLIENT", "TRACKING", "ON", "NOLOOP")
     for key in keys:
@@ -144,7 +123,7 @@ def noloop(ports):
 
 
 def redirect(ports):
-    reader, listener, writer = Client(ports[0]), Client(ports[0]), Client(ports[-1])
+    reader, listener, writer = Tracker(ports[0]), Tracker(ports[0]), Tracker(ports[-1])
     keys = [f"redirect:{i}" for i in range(60)]
     reader.call("CLIENT", "TRACKING", "ON", "REDIRECT", listener.call("CLIENT", "ID"))
     for key in keys:
@@ -169,7 +148,7 @@ def optin(ports):
 
 def optout(ports):
     """CLIENT CACHING NO applies to one request, wherever it is executed."""
-    reader, writer = Client(ports[0]), Client(ports[-1])
+    reader, writer = Tracker(ports[0]), Tracker(ports[-1])
     reader.call("CLIENT", "TRACKING", "ON", "OPTOUT")
     for i in range(30):
         reader.call("CLIENT", "CACHING", "NO")
@@ -182,7 +161,7 @@ def optout(ports):
 def overtaken(ports):
     """Each request changes the key that it has read, so the invalidation leaves the holder together with the reply."""
     for options in ((), ("BCAST",)):
-        reader = Client(ports[0])
+        reader = Tracker(ports[0])
         reader.call("CLIENT", "TRACKING", "ON", *options)
         for key in (f"overtaken:{i}" for i in range(30)):
             reader.transaction(("GET", key), ("INCR", key))
@@ -193,7 +172,7 @@ def overtaken(ports):
 
 def scripts(ports):
     """Scripts and functions read keys at their holder and at the joint node, also keys that they do not declare."""
-    readers, writer = [Client(port) for port in ports], Client(ports[-1])
+    readers, writer = [Tracker(port) for port in ports], Tracker(ports[-1])
     read_argument = "redis.call('GET', ARGV[1]) "
     library = "#!lua name=reads\nredis.register_function('read', function(KEYS) " + READ + "end)"
     expect("reads", writer.call("FUNCTION", "LOAD", library), "FUNCTION LOAD")
@@ -223,7 +202,7 @@ def scripts(ports):
 
 def quiet(ports):
     """All nodes have clients that track keys. If they tell each other that all keys are invalid, this must end."""
-    readers = [Client(port) for port in ports for _ in range(2)]
+    readers = [Tracker(port) for port in ports for _ in range(2)]
     for i, reader in enumerate(readers):
         reader.call("CLIENT", "TRACKING", "ON", *(("BCAST", "PREFIX", f"quiet:{i}:") if i % 2 else ()))
 

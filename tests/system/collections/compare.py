@@ -7,40 +7,17 @@ exists, and contains the request. If the key is missing, redis-server has to del
 requests are sent at once."""
 import os
 import random
-import socket
 import sys
 import time
+from pathlib import Path
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[2]))
+from lib.client import Client  # noqa: E402
 
 LEAST, BATCH = 5000, 50
 seed = int(os.environ.get("SEED", random.randrange(1 << 30)))
 to_miss = int(os.environ.get("MISSED", 0))  # at least this many keys must be missing before the program ends
 dice = random.Random(seed)
-
-
-class Server:
-    def __init__(self, port):
-        self.socket = socket.create_connection(("127.0.0.1", port))
-        self.socket.settimeout(120)
-        self.file = self.socket.makefile("rb")
-
-    def reply(self):
-        line = self.file.readline()
-        if not line.endswith(b"\r\n"):
-            sys.exit("seed %d: hung up" % seed)
-        kind, rest = line[:1], line[1:-2]
-        if kind == b"$":
-            return None if rest == b"-1" else self.file.read(int(rest) + 2)[:-2]
-        if kind == b"*":
-            return None if rest == b"-1" else [self.reply() for _ in range(int(rest))]
-        return line[:-2]
-
-    def ask(self, *requests):
-        text = b""
-        for words in requests:
-            words = [w if isinstance(w, bytes) else str(w).encode() for w in words]
-            text += b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in words)
-        self.socket.sendall(text)
-        return [self.reply() for _ in requests]
 
 
 def member():
@@ -98,12 +75,12 @@ def comparable(words, reply):
 
 
 def main():
-    redis, *nodes = [Server(int(port)) for port in (sys.argv[1], *sys.argv[3:])]
+    redis, *nodes = [Client(port, verbatim=True) for port in (sys.argv[1], *sys.argv[3:])]
     there, done, missed = set(), 0, 0
     while done < LEAST or missed < to_miss or not os.path.exists(sys.argv[2]):
         batch = [request() for _ in range(BATCH)]
-        replies = dice.choice(nodes).ask(*(part for key, words in batch for part in
-                                           (("MULTI",), ("EXISTS", key), words, ("EXISTS", key), ("EXEC",))))[4::5]
+        replies = dice.choice(nodes).pipeline(part for key, words in batch for part in
+                                              (("MULTI",), ("EXISTS", key), words, ("EXISTS", key), ("EXEC",)))[4::5]
         told, expected, unsure = [], [], set()
         for (key, words), answers in zip(batch, replies):
             if key in unsure or isinstance(answers, bytes) and b"CLUSTERDOWN" in answers:
@@ -118,11 +95,11 @@ def main():
             expected.append((len(told), words, answers[1]))
             told.append(words)
         for key in unsure:  # it is not known whether the request was executed
-            while nodes[0].ask(("DEL", key))[0][:1] != b":":
+            while nodes[0]("DEL", key)[:1] != b":":
                 time.sleep(0.05)
             there.discard(key)
             told.append(("DEL", key))
-        known = redis.ask(*told)
+        known = redis.pipeline(told)
         for number, words, answer in expected:
             if comparable(words, answer) != comparable(words, known[number]):
                 sys.exit("seed %d, request %d: %s\n corral %s\n redis  %s" % (seed, done, words, answer, known[number]))

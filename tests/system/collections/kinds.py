@@ -2,8 +2,11 @@
 """kinds.py PORT REDIS-PORT - sends each command about a key of each type to Corral and to redis. Their replies must be
 the same. Filters exist only in Corral, so a command must refuse them if it refuses a stream or a hash. Prints the
 number of requests, and the differences."""
-import socket
 import sys
+from pathlib import Path
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[2]))
+from lib.client import Client  # noqa: E402
 
 # k is the key with a value of some type, and j one that holds the type which the command expects, or nothing.
 # Requests with ~ have replies of which only the first byte is compared, for example because their order is free.
@@ -59,27 +62,14 @@ VALUES = {
     "group": "XGROUP CREATE k g 0 MKSTREAM",
 }
 FILTERS = {"bloom": "BF.ADD k a", "quotient": "QF.ADD k a"}
+NILS = (b"$-1", b"*-1")
 
 
-class Server:
-    def __init__(self, port):
-        self.socket = socket.create_connection(("127.0.0.1", port))
-        self.file = self.socket.makefile("rb")
-
-    def reply(self):
-        line = self.file.readline()[:-2]
-        kind, rest = line[:1], line[1:]
-        if kind == b"$":
-            return None if rest == b"-1" else self.file.read(int(rest) + 2)[:-2]
-        if kind == b"*":
-            return None if rest == b"-1" else [self.reply() for _ in range(int(rest))]
-        return line
-
+class Server(Client):
     def ask_about(self, value, request):
         """Returns the reply, and what the two keys hold afterwards."""
         requests = ["DEL k j", value, other(request.split()[0]), request, "TYPE k", "TYPE j"]
-        self.socket.sendall("\r\n".join(requests + [""]).encode())
-        return tuple([self.reply() for _ in requests][-3:])
+        return tuple(self.pipeline(map(str.split, requests))[-3:])
 
 
 def other(command):
@@ -96,14 +86,14 @@ def is_refused(outcome):
 
 
 def first_byte(outcome):
-    return [type(outcome[0])] + list(outcome[1:])
+    return [outcome[0] if outcome[0] in NILS else type(outcome[0])] + list(outcome[1:])
 
 
 def as_in_redis_7_0(request, outcome):
     """Redis 8 writes coordinates with fewer digits, has more fields in XINFO STREAM, and may not sort a set of numbers."""
     reply = outcome[0]
     if isinstance(reply, list) and request.startswith("GEOPOS"):
-        reply = [place and [(b"%.17f" % float(number)).rstrip(b"0") for number in place] for place in reply]
+        reply = [place if place in NILS else [(b"%.17f" % float(number)).rstrip(b"0") for number in place] for place in reply]
     if isinstance(reply, list) and request.startswith("XINFO STREAM"):
         reply = [word for pair in zip(reply[::2], reply[1::2]) if pair[0] in STREAM_FIELDS for word in pair]
     if isinstance(reply, list) and request.startswith(("SDIFF", "SINTER")):
@@ -112,7 +102,7 @@ def as_in_redis_7_0(request, outcome):
 
 
 def main():
-    corral, redis = Server(int(sys.argv[1])), Server(int(sys.argv[2]))
+    corral, redis = Server(sys.argv[1], verbatim=True), Server(sys.argv[2], verbatim=True)
     requests = [r.strip() for line in REQUESTS.strip().split("\n") for r in line.split(",")]
     wrong = 0
     for request in requests:

@@ -2,29 +2,11 @@
 """exchange.py PORT REDIS-PORT - moves values of all types and sizes from redis to Corral and back with DUMP and
 RESTORE. They must stay the same. Prints the number of values, and the differences."""
 import random
-import socket
 import sys
+from pathlib import Path
 
-
-class Server:
-    def __init__(self, port):
-        self.port = port
-        self.socket = socket.create_connection(("127.0.0.1", port))
-        self.file = self.socket.makefile("rb")
-
-    def reply(self):
-        line = self.file.readline()[:-2]
-        kind, rest = line[:1], line[1:]
-        if kind == b"$":
-            return None if rest == b"-1" else self.file.read(int(rest) + 2)[:-2]
-        if kind == b"*":
-            return [self.reply() for _ in range(int(rest))]
-        return line
-
-    def ask(self, *words):
-        words = [w if isinstance(w, bytes) else str(w).encode() for w in words]
-        self.socket.sendall(b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in words))
-        return self.reply()
+sys.path.insert(1, str(Path(__file__).resolve().parents[2]))
+from lib.client import Client  # noqa: E402
 
 
 def text(dice):
@@ -45,19 +27,19 @@ def make(dice, server, key):
     names = list({text(dice) for _ in range(count)})
     kind = dice.choice(["string", "list", "set", "numbers", "hash", "zset"])
     if kind == "string":
-        server.ask("SET", key, dice.choice([b"", text(dice), b"x" * 100000]))
+        server("SET", key, dice.choice([b"", text(dice), b"x" * 100000]))
     elif kind == "list":
-        server.ask("RPUSH", key, *(text(dice) for _ in range(count)))
+        server("RPUSH", key, *(text(dice) for _ in range(count)))
     elif kind == "set":
-        server.ask("SADD", key, *names)
+        server("SADD", key, *names)
     elif kind == "numbers":
         width = dice.choice([10, 30, 60])
-        server.ask("SADD", key, *(dice.randrange(-2 ** width, 2 ** width) for _ in range(count)))
+        server("SADD", key, *(dice.randrange(-2 ** width, 2 ** width) for _ in range(count)))
     elif kind == "hash":
-        server.ask("HSET", key, *(word for name in names for word in (name, text(dice))))
+        server("HSET", key, *(word for name in names for word in (name, text(dice))))
     else:
         scores = ["inf", "-inf", 0, 1.5, -3, 1e300, 0.1, 12345678901]
-        server.ask("ZADD", key, *(word for name in names for word in (dice.choice(scores), name)))
+        server("ZADD", key, *(word for name in names for word in (dice.choice(scores), name)))
     return kind
 
 
@@ -67,7 +49,7 @@ READ = {"string": ["GET"], "list": ["LRANGE", "0", "-1"], "set": ["SMEMBERS"], "
 
 def read(server, kind, key):
     command = READ[kind]
-    value = server.ask(command[0], key, *command[1:])
+    value = server(command[0], key, *command[1:])
     if kind in ("set", "numbers"):
         return sorted(value)
     if kind == "zset":  # redis 7.0 writes more digits
@@ -76,34 +58,34 @@ def read(server, kind, key):
 
 
 def main():
-    corral, redis = Server(int(sys.argv[1])), Server(int(sys.argv[2]))
+    corral, redis = Client(sys.argv[1], verbatim=True), Client(sys.argv[2], verbatim=True)
     dice = random.Random(7)
     done = 0
     for number in range(400):
         there, here = (redis, corral) if number % 2 else (corral, redis)
         key = "key:%d" % number
         kind = make(dice, there, key)
-        payload = there.ask("DUMP", key)
-        answer = here.ask("RESTORE", key, 0, payload)
+        payload = there("DUMP", key)
+        answer = here("RESTORE", key, 0, payload)
         if answer != b"+OK" or read(here, kind, key) != read(there, kind, key):
             sys.exit("%s %s from %s: %s, %r" % (key, kind, "redis" if number % 2 else "corral", answer, payload[:200]))
-        again = here.ask("DUMP", key)  # back to redis
-        answer = there.ask("RESTORE", key + ":again", 0, again)
+        again = here("DUMP", key)  # back to redis
+        answer = there("RESTORE", key + ":again", 0, again)
         if answer != b"+OK" or read(there, kind, key + ":again") != read(there, kind, key):
             sys.exit("%s %s back: %s, %r" % (key, kind, answer, again[:200]))
         done += 1
     for number in range(400):  # redis moves whole keys with their times to live, by MIGRATE
-        redis.ask("PEXPIREAT", "key:%d" % number, 4102444800000 + number)
+        redis("PEXPIREAT", "key:%d" % number, 4102444800000 + number)
     keys = ["key:%d" % number for number in range(400)]
-    kinds = [redis.ask("TYPE", key)[1:].decode() for key in keys]
+    kinds = [redis("TYPE", key)[1:].decode() for key in keys]
     values = [read(redis, kind, key) for kind, key in zip(kinds, keys)]
-    answer = redis.ask("MIGRATE", "127.0.0.1", corral.port, "", 0, 60000, "REPLACE", "KEYS", *keys)
-    if answer != b"+OK" or redis.ask("EXISTS", *keys) != b":0":
+    answer = redis("MIGRATE", "127.0.0.1", sys.argv[1], "", 0, 60000, "REPLACE", "KEYS", *keys)
+    if answer != b"+OK" or redis("EXISTS", *keys) != b":0":
         sys.exit("MIGRATE: %s" % answer)
     for number, (kind, key) in enumerate(zip(kinds, keys)):
         if read(corral, kind, key) != values[number]:
             sys.exit("%s %s differs after MIGRATE" % (key, kind))
-        if abs(int(corral.ask("PEXPIRETIME", key)[1:]) - 4102444800000 - number) > 600000:  # the difference is the time of the transfer
+        if abs(int(corral("PEXPIRETIME", key)[1:]) - 4102444800000 - number) > 600000:  # the difference is the time of the transfer
             sys.exit("%s has another time to live" % key)
     print(done)
 

@@ -6,11 +6,15 @@ sum of all versions in a category. Ends when its standard input ends, and prints
 """
 import bisect
 import random
-import socket
 import subprocess
 import sys
 import threading
 import time
+from pathlib import Path
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[2]))
+from lib.client import Client  # noqa: E402
+from lib.resp import Decoder  # noqa: E402
 
 LIMIT, DATABASE_PORT, PORTS = float(sys.argv[1]), sys.argv[2], [int(port) for port in sys.argv[3:]]
 WRITERS, READERS, EACH = 3, 12, 20  # each writer has a category of its own, with so many rows
@@ -42,34 +46,18 @@ class Database:
 
 
 class Cache:
-    """A connection to one of the nodes."""
+    """A connection to one of the nodes. An error counts as a miss."""
 
-    stream = None
+    client = None
 
     def send(self, *words):
-        if self.stream is None:
-            link = socket.create_connection(("127.0.0.1", random.choice(PORTS)), 5)
-            self.stream = link.makefile("rwb")
-        request = b"*%d\r\n" % len(words)
-        for word in words:
-            request += b"$%d\r\n%s\r\n" % (len(word), word.encode())
-        self.stream.write(request)
-        self.stream.flush()
-        return self.receive()
-
-    def receive(self):
-        line = self.stream.readline()
-        if not line.endswith(b"\r\n"):
-            raise OSError("the node has closed the connection")
-        kind, rest = line[:1], line[1:-2]
-        if kind == b"*":
-            return [self.receive() for _ in range(int(rest))]
-        if kind == b"$" and rest != b"-1":
-            return self.stream.read(int(rest) + 2)[:-2]
-        return None
+        if self.client is None:
+            self.client = Client(random.choice(PORTS), 5)
+            self.client.decoder = Decoder(error=lambda _: None)
+        return self.client(*words)
 
     def close(self):
-        self.stream = None
+        self.client = None
 
 
 def write(category):

@@ -1,11 +1,15 @@
-"""A redis client that connects to any node that answers. For jobs.py, values.py and tests/chaos/workload.py.
+"""A redis client that connects to any node that answers. For jobs.py and values.py.
 
 If $PACE_MS is 0, they send requests as fast as they can."""
 import os
 import random
-import socket
+import sys
 import time
+from pathlib import Path
 
+sys.path.insert(1, str(Path(__file__).resolve().parents[2]))
+from lib.client import Client as Connection  # noqa: E402
+from lib.resp import ReplyError  # noqa: E402
 
 PACE = float(os.environ.get("PACE_MS", "10")) / 1000
 
@@ -20,52 +24,31 @@ class Refused(Gone):
 
 class Client:
     """Connects to any node that answers, and to another one after an error."""
-    dial, sleep = staticmethod(socket.create_connection), staticmethod(time.sleep)
 
-    def __init__(self, seed, ports, hosts=("127.0.0.1",), patience=60):
+    def __init__(self, seed, ports):
         self.random = random.Random(seed)
-        self.ports, self.hosts, self.patience = ports, hosts, patience
-        self.file = None
+        self.ports, self.connection = ports, None
 
     def __call__(self, *words):
         self.send(words)
         return self.receive()
 
     def send(self, *requests):
-        if self.file is None:
-            self.connect()
-        self.or_gone(self.socket.sendall, b"".join(b"*%d\r\n" % len(words) + b"".join(
-            b"$%d\r\n%s\r\n" % (len(str(w).encode()), str(w).encode()) for w in words) for words in requests))
+        while self.connection is None:
+            try:
+                self.connection = Connection(self.random.choice(self.ports), 60, text=True)
+            except OSError:
+                time.sleep(0.02)  # the node is not there, so there is nothing to await
+        self.or_gone(self.connection.send, *requests)
 
     def receive(self):
-        return self.or_gone(self.read)
+        return self.or_gone(self.connection.receive, 1)[0]
 
     def or_gone(self, step, *arguments):
         try:
             return step(*arguments)
+        except ReplyError as error:
+            raise (Gone if "unknown" in str(error) else Refused)(str(error)) from None
         except OSError as error:
-            self.file = None
+            self.connection = None
             raise Gone(str(error)) from None
-
-    def connect(self):
-        while True:
-            try:
-                self.place = self.random.choice(self.hosts), self.random.choice(self.ports)
-                self.socket = self.dial(self.place, self.patience)
-                self.file = self.socket.makefile("rb")
-                return
-            except OSError:
-                self.sleep(0.02) # the node is not there, so there is nothing to await
-
-    def read(self):
-        line = self.file.readline()
-        if not line.endswith(b"\r\n"):
-            raise OSError("closed")
-        kind, rest = line[:1], line[1:-2]
-        if kind == b"-":
-            raise (Gone if b"unknown" in rest else Refused)(rest.decode())
-        if kind == b"*":
-            return None if rest == b"-1" else [self.read() for _ in range(int(rest))]
-        if kind == b"$":
-            return None if rest == b"-1" else self.file.read(int(rest) + 2)[:-2].decode()
-        return int(rest) if kind == b":" else rest.decode()

@@ -5,10 +5,14 @@ changed row, and tells the nodes until when all changes have arrived. SIGTERM en
 how old the answers were. Its result is 1 if an answer lacked a change that was committed more than MAX_AGE_MS ago."""
 import random
 import signal
-import socket
 import sys
 import threading
 import time
+from pathlib import Path
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[2]))
+from lib.client import Client  # noqa: E402
+from lib.resp import ReplyError  # noqa: E402
 
 MAX_AGE = int(sys.argv[1]) / 1000
 PORTS = [int(port) for port in sys.argv[2:]]
@@ -26,32 +30,15 @@ class Node:
     """Sends commands to one node. Raises OSError if it does not answer."""
 
     def __init__(self, port):
-        self.port, self.file = port, None
+        self.port, self.client = port, None
 
     def ask(self, *words):
         try:
-            if self.file is None:
-                self.file = socket.create_connection(("127.0.0.1", self.port), timeout=30).makefile("rwb")
-            words = [str(word).encode() for word in words]
-            self.file.write(b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in words))
-            self.file.flush()
-            return self.reply()
-        except (OSError, ValueError):
-            self.file = None
+            self.client = self.client or Client(self.port, 30)
+            return self.client(*words)
+        except (OSError, ReplyError):
+            self.client = None
             raise OSError(f"no answer from {self.port}") from None
-
-    def reply(self):
-        line = self.file.readline()
-        if not line.endswith(b"\r\n"):
-            raise OSError("closed")
-        kind, rest = line[:1], line[1:-2]
-        if kind == b"$":
-            return None if rest == b"-1" else self.file.read(int(rest) + 2)[:-2]
-        if kind == b"*":
-            return [self.reply() for _ in range(int(rest))]
-        if kind == b"-":
-            raise ValueError(rest)
-        return int(rest) if kind == b":" else rest
 
 
 def change_rows():

@@ -8,17 +8,13 @@ for the memory that the process needs in any case (its program, its libraries, t
 what clients can send in the tenth of a second between two measurements."""
 import socket
 import sys
+from pathlib import Path
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[2]))
+from lib.resp import encode  # noqa: E402
 
 PORT, PID, LIMIT = int(sys.argv[1]), int(sys.argv[2]), int(sys.argv[3]) << 20
 OWN = 32 << 20
-
-
-def command(*words):
-    out = [b"*%d\r\n" % len(words)]
-    for word in words:
-        word = word if isinstance(word, bytes) else str(word).encode()
-        out.append(b"$%d\r\n%s\r\n" % (len(word), word))
-    return b"".join(out)
 
 
 def connect():
@@ -29,7 +25,7 @@ def connect():
 
 def ask(s, *words):
     """Sends a command and returns the first line of the reply."""
-    s.sendall(command(*words))
+    s.sendall(encode(*words))
     return line(s)
 
 
@@ -49,9 +45,9 @@ def received(s, most):
 
 def pipelined(s, requests, ending=b"the end"):
     """Sends all requests, and reads until the reply to an ECHO behind them has arrived."""
-    s.sendall(b"".join(requests) + command("ECHO", ending))
+    s.sendall(b"".join(requests) + encode("ECHO", ending))
     tail = b""
-    while not tail.endswith(b"$%d\r\n%s\r\n" % (len(ending), ending)):
+    while not tail.endswith(b"$%d\r\n%s\r\n" % (len(ending), ending)):  # raw RESP: the end of the replies
         tail = (tail + received(s, 1 << 18))[-64:]
 
 
@@ -75,7 +71,7 @@ def forget_peak():
 
 
 def used_memory(s):
-    s.sendall(command("INFO", "memory"))
+    s.sendall(encode("INFO", "memory"))
     text = b""
     length = int(line(s)[1:])
     while len(text) < length + 2:
@@ -97,11 +93,11 @@ def connections(clients):
 def pipelines(clients):
     """Requests for a megabyte each. The clients read the replies later."""
     s = connect()
-    pipelined(s, [command("SET", f"page:{i}", "x" * 2000) for i in range(500)])
+    pipelined(s, [encode("SET", f"page:{i}", "x" * 2000) for i in range(500)])
     for i in range(100):
         s = connect()
         clients.append(s)
-        s.sendall(b"".join(command("GET", f"page:{i}") for i in range(500)))
+        s.sendall(b"".join(encode("GET", f"page:{i}") for i in range(500)))
     for s in clients:
         received(s, 100)
 
@@ -115,7 +111,7 @@ def large_values(clients):
         s = clients[i % 8]
         ask(s, "SET", f"film:{i % 30}", value)
         if i % 3 == 0:
-            pipelined(s, [command("GET", f"film:{i % 30}")])
+            pipelined(s, [encode("GET", f"film:{i % 30}")])
 
 
 def tracking(clients):
@@ -123,10 +119,10 @@ def tracking(clients):
     for i in range(20):
         s = connect()
         clients.append(s)
-        s.sendall(command("HELLO", 3))
-        pipelined(s, [command("CLIENT", "TRACKING", "ON")])
+        s.sendall(encode("HELLO", 3))
+        pipelined(s, [encode("CLIENT", "TRACKING", "ON")])
         for part in range(10):
-            pipelined(s, [command("GET", f"key:{i}:{part}:{n}") for n in range(2000)])
+            pipelined(s, [encode("GET", f"key:{i}:{part}:{n}") for n in range(2000)])
 
 
 def scripts(clients):
@@ -143,11 +139,11 @@ def subscriptions(clients):
     for i in range(200):
         s = connect()
         clients.append(s)
-        s.sendall(command("SUBSCRIBE", *[f"room:{i}:{n}" for n in range(200)], "all"))
+        s.sendall(encode("SUBSCRIBE", *[f"room:{i}:{n}" for n in range(200)], "all"))
     teller = connect()
     clients.append(teller)
     for _ in range(100):
-        pipelined(teller, [command("PUBLISH", "all", "x" * 1000)] * 5)
+        pipelined(teller, [encode("PUBLISH", "all", "x" * 1000)] * 5)
 
 
 def transactions(clients):
@@ -156,7 +152,7 @@ def transactions(clients):
         s = connect()
         clients.append(s)
         ask(s, "MULTI")
-        s.sendall(b"".join(command("SET", f"cart:{i}:{n}", "x" * 500) for n in range(1000)))
+        s.sendall(b"".join(encode("SET", f"cart:{i}:{n}", "x" * 500) for n in range(1000)))
         lines = 0
         while lines < 1000:
             lines += received(s, 65536).count(b"\n")

@@ -11,55 +11,29 @@ import os
 import random
 import re
 import signal
-import socket
 import sys
 import time
+from pathlib import Path
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[2]))
+from lib.client import Client, MemcachedClient  # noqa: E402
 
 AT_ONCE = 500
 ESTIMATED = {"never_stored", "flushed", "lost_with_node"}
 FILL = 16384  # bytes of a value that makes the nodes evict others
 
 
-class Client:
+class Node(Client):
     def __init__(self, port):
-        self.stream = socket.create_connection(("127.0.0.1", port)).makefile("rwb")
-
-    def read(self):
-        line = self.stream.readline()
-        if not line:
-            sys.exit("the node has closed the connection")
-        kind, rest = line[:1], line[1:-2]
-        if kind == b"$":
-            return None if rest == b"-1" else self.stream.read(int(rest) + 2)[:-2].decode()
-        if kind == b"*":
-            return [self.read() for _ in range(int(rest))]
-        return rest.decode()
-
-    def ask(self, *words):
-        return self.all([words])[0]
+        super().__init__(port, text=True, raises=False)
 
     def all(self, requests):
         """Sends the requests in pipelines, and returns all replies."""
-        replies = []
-        for at in range(0, len(requests), AT_ONCE):
-            part = requests[at:at + AT_ONCE]
-            for words in part:
-                self.stream.write(b"*%d\r\n" % len(words))
-                for word in words:
-                    word = str(word).encode()
-                    self.stream.write(b"$%d\r\n%s\r\n" % (len(word), word))
-            self.stream.flush()
-            replies += [self.read() for _ in part]
-        return replies
+        return [reply for at in range(0, len(requests), AT_ONCE) for reply in self.pipeline(requests[at:at + AT_ONCE])]
 
 
 def delete_in_memcached(port, keys):
-    stream = socket.create_connection(("127.0.0.1", port)).makefile("rwb")
-    for key in keys:
-        stream.write(b"delete %s\r\n" % key.encode())
-    stream.flush()
-    for _ in keys:
-        assert stream.readline() == b"DELETED\r\n"
+    assert set(MemcachedClient(port).pipeline(["delete " + key] for key in keys)) == {b"DELETED"}
 
 
 def eventually(what):
@@ -90,8 +64,8 @@ class Test:
     def __init__(self, keys, memcached, pid, ports):
         self.each = keys // len(self.WAYS)
         self.memcached, self.pid = memcached, pid
-        self.nodes = [Client(port) for port in ports]
-        self.client, self.other = self.nodes[0], Client(ports[0])
+        self.nodes = [Node(port) for port in ports]
+        self.client, self.other = self.nodes[0], Node(ports[0])
         self.asked, self.misnamed, self.missed, self.misplaced = 0, 0, 0, 0
         self.estimated, self.misjudged = 0, 0
 
@@ -104,14 +78,14 @@ class Test:
     def missing(self, way):
         keys = self.keys(way)
         there = self.client.all([("EXISTS", key) for key in keys])
-        missing = [key for key, is_there in zip(keys, there) if is_there == "0"]
+        missing = [key for key, is_there in zip(keys, there) if is_there == 0]
         assert len(missing) > len(keys) / 5
         return missing
 
     def misses(self):
         sums = {}
         for node in self.nodes:
-            for name, value in re.findall(r"sampled_misses_(\w+):(\d+)", node.ask("INFO", "misses")):
+            for name, value in re.findall(r"sampled_misses_(\w+):(\d+)", node("INFO", "misses")):
                 sums[name] = sums.get(name, 0) + int(value)
         return sums
 
@@ -141,7 +115,7 @@ class Test:
 
     def flush(self):
         self.store("flushed")
-        assert self.client.ask("FLUSHALL") == "OK"
+        assert self.client("FLUSHALL") == "OK"
         self.look(("flushed", self.keys("flushed")), ("never", self.keys("never")))
 
     def lose_node(self):
@@ -150,21 +124,21 @@ class Test:
         self.nodes.pop()
 
         def others_have_taken_over():
-            return all("cluster_members_alive:%d\r" % len(self.nodes) in (text := node.ask("INFO", "cluster")) and
+            return all("cluster_members_alive:%d\r" % len(self.nodes) in (text := node("INFO", "cluster")) and
                        "cluster_state:ok" in text for node in self.nodes)
         eventually(others_have_taken_over)
         # Unlike a read, a write waits until the successor also has its serving leases.
-        eventually(lambda: set(self.client.all([("PERSIST", key) for key in self.keys("lost")])) == {"0"})
+        eventually(lambda: set(self.client.all([("PERSIST", key) for key in self.keys("lost")])) == {0})
         self.look(("lost", self.missing("lost")))
 
     def evict(self):
         self.store("evicted")
-        memory = [node.ask("CONFIG", "GET", "maxmemory")[1] for node in self.nodes]
+        memory = [node("CONFIG", "GET", "maxmemory")[1] for node in self.nodes]
         # The values are random, because a node with time to spare packs others, and then has enough memory for all.
         fills = 2 * sum(map(int, memory)) // FILL
         assert set(self.client.all([("SET", "fill:%d" % i, os.urandom(FILL // 2).hex()) for i in range(fills)])) == {"OK"}
         for node in self.nodes:  # so that nothing else is evicted
-            assert node.ask("CONFIG", "SET", "maxmemory", "1gb") == "OK"
+            assert node("CONFIG", "SET", "maxmemory", "1gb") == "OK"
 
     def remove(self):
         self.evict()
@@ -178,8 +152,8 @@ class Test:
         self.client.all([("INVALIDATE", key) for key in self.keys("invalidated")])
         delete_in_memcached(self.memcached, self.keys("memcached"))
         self.client.all([("RENAME", key, key + ":new") for key in self.keys("renamed")])
-        assert self.client.ask("INVALIDATE", "TAG", "red") == "OK"
-        assert self.client.ask("INVALIDATE", "PREFIX", "prefix:") == "OK"
+        assert self.client("INVALIDATE", "TAG", "red") == "OK"
+        assert self.client("INVALIDATE", "PREFIX", "prefix:") == "OK"
         self.refuse()
         groups = [(way, self.keys(way)) for way in list(self.WAYS)[4:] if way != "prefix"]
         groups.append(("prefix", ["prefix:" + key for key in self.keys("prefix")]))

@@ -11,7 +11,7 @@ import random
 import sys
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from wire import binary, resp_words  # noqa: E402
+from wire import binary, encode  # noqa: E402
 
 KEYS, HOT_KEYS, LEAVERS = 30, 4, 3
 dice = random.Random(int(sys.argv[1]))
@@ -30,7 +30,7 @@ def value():
 
 class Resp:
     port, end = 0, b"$8\r\nthat end\r\n"
-    last = resp_words([b"PING", b"that end"])
+    last = encode("PING", "that end")
 
     def __init__(self, name):
         self.name = name
@@ -66,8 +66,8 @@ class Resp:
         if kind == "inline":
             return b"get %s\r\n" % key
         if kind == "transaction":
-            return b"".join(map(resp_words, ([b"MULTI"], [b"INCR", number], [b"GET", number], [b"EXEC"])))
-        return resp_words(words[kind]())
+            return encode("MULTI") + encode("INCR", number) + encode("GET", number) + encode("EXEC")
+        return encode(*words[kind]())
 
     kinds = ["get"] * 8 + ["hot"] * 6 + ["set"] * 6 + [
         "set with options", "incr", "incr", "append", "strlen", "exists", "del", "getdel", "getrange", "several",
@@ -177,7 +177,7 @@ async def main():
     wired = {}
     for _ in range(int(sys.argv[2])):
         for i in range(HOT_KEYS):
-            change = resp_words([b"SET", b"hot:%d" % i, value()])
+            change = encode("SET", b"hot:%d" % i, value())
             for node in (alone, members[0]) if dice.random() < 0.2 or not wired else ():
                 streams = await asyncio.open_connection("127.0.0.1", node[0])
                 await ask(streams, clients[0], change)

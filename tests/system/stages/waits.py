@@ -170,7 +170,7 @@ class Client(Link):
         """Sends the request, and behind it others that must not get its reply."""
         requests = wait.request()
         self.replies = len(requests)
-        self.send(b"".join(wire.resp_words([str(word).encode() for word in words]) for words in requests + self.behind))
+        self.send(b"".join(wire.encode(*words) for words in requests + self.behind))
 
     def result(self):
         got = " & ".join(self.reply() for _ in range(self.replies))

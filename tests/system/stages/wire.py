@@ -5,6 +5,11 @@ binary protocol, there are the name of the opcode, a key, and an argument if the
 incr: the delta; gat, touch: the exptime). show_resp(), show_text() and show_binary() write the replies."""
 import re
 import struct
+import sys
+from pathlib import Path
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[2]))
+from lib.resp import encode  # noqa: E402
 
 OPCODES = {"get": 0, "set": 1, "add": 2, "replace": 3, "delete": 4, "incr": 5, "decr": 6, "quit": 7, "flush": 8,
            "getq": 9, "noop": 10, "version": 11, "getk": 12, "getkq": 13, "append": 14, "prepend": 15, "stat": 16,
@@ -17,17 +22,13 @@ STATUS = {0: "", 1: "NOT_FOUND", 2: "EXISTS", 3: "TOO_LARGE", 4: "INVALID", 5: "
           0x81: "UNKNOWN", 0x84: "INTERNAL"}
 
 
-def resp_words(words):
-    return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in words)
-
-
 def raw(request):
     """Returns the bytes behind `raw:`, with \\r, \\n and \\x00 as in Python. This works for all protocols."""
     return request[5:].decode("unicode_escape").encode("latin-1")
 
 
 def resp(request):
-    return resp_words(request.split())
+    return encode(*request.split())
 
 
 def text(line):

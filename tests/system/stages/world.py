@@ -35,7 +35,7 @@ class OriginClient(socketserver.StreamRequestHandler):
                 self.server.is_open.wait()
             if verb == b"GET":
                 value = self.server.values.get(words[1], None if words[1][:1] == b"n" else b"42")
-                self.wfile.write(b"$-1\r\n" if value is None else b"$%d\r\n%s\r\n" % (len(value), value))
+                self.wfile.write(b"$-1\r\n" if value is None else b"$%d\r\n%s\r\n" % (len(value), value))  # raw RESP: a reply
                 continue
             if verb in (b"SET", b"DEL"):
                 self.server.values[words[1]] = words[2] if verb == b"SET" else None
@@ -88,7 +88,7 @@ class Link:
             self.more()
 
     def ask(self, *words):
-        self.send(wire.resp_words([str(word).encode() for word in words]))
+        self.send(wire.encode(*words))
         return self.reply()
 
 

@@ -7,8 +7,11 @@ Each user gets random rules. The program then asks about random requests with AC
 user. Both servers must refuse the same requests for the same reason. The same seed repeats a run."""
 import os
 import random
-import socket
 import sys
+from pathlib import Path
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[2]))
+from lib.client import Client  # noqa: E402
 
 PATIENCE = 60  # seconds to wait for a reply
 ASKED, SENT = 60, 25  # requests for each user
@@ -26,31 +29,10 @@ NOT_SENT = {"quit", "reset", "auth", "hello", "shutdown", "debug", "monitor", "s
             "asking", "readonly", "readwrite", "module", "info", "lolwut", "select", "eval", "evalsha", "fcall"}
 
 
-class Client:
-    def __init__(self, port, *login):
-        self.socket = socket.create_connection(("127.0.0.1", port), timeout=PATIENCE)
-        self.file = self.socket.makefile("rb")
-        if login:
-            assert self.ask("AUTH", *login) == "+OK", login
-
-    def read(self):
-        line = self.file.readline().decode("latin1").rstrip("\r\n")
-        if not line:
-            raise ConnectionError("closed")
-        if line[0] == "$" and line != "$-1":
-            return self.file.read(int(line[1:]) + 2)[:-2].decode("latin1")
-        if line[0] == "*" and line != "*-1":
-            return [self.read() for _ in range(int(line[1:]))]
-        return line
-
-    def ask(self, *words):
-        words = [word.encode() for word in words]
-        self.socket.sendall(b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in words))
-        return self.read()
-
-    def close(self):
-        self.file.close()
-        self.socket.close()
+def connect(port, *login):
+    client = Client(port, PATIENCE, text=True, verbatim=True)
+    assert not login or client("AUTH", *login) == "+OK", login
+    return client
 
 
 def verdict(reply):
@@ -67,7 +49,7 @@ def verdict(reply):
 
 def known(client):
     """Returns the arity of each command. A command with subcommands cannot be used alone."""
-    rows = client.ask("COMMAND")
+    rows = client("COMMAND")
     rows += [sub for row in rows for sub in row[9]]
     return {row[0]: int(row[1][1:]) for row in rows if not row[9]}
 
@@ -116,36 +98,36 @@ def make_request(dice, name, arity):
 def is_nonsense(redis, request):
     """Returns true if the request has an invalid number of keys. redis then checks no keys, because the command will
     fail, but Corral checks some."""
-    return "Invalid arguments" in redis.ask("COMMAND", "GETKEYS", *request)
+    return "Invalid arguments" in redis("COMMAND", "GETKEYS", *request)
 
 
 def compare(redis_port, port, seed, users):
     dice = random.Random(seed)
-    redis, corral = Client(redis_port), Client(port)
+    redis, corral = connect(redis_port), connect(port)
     theirs, ours = known(redis), known(corral)
     # Later versions of Redis have more commands and categories, and have put WAIT into another one.
     with open(os.path.join(os.path.dirname(__file__), "../../wire/redis-7.0/commands.txt")) as file:
         recorded = {words[0]: words[6].split(",") for words in map(str.split, file)}
     commands = sorted(name for name in theirs if ours.get(name) == theirs[name] and
-                      recorded.get(name) == sorted(word[1:] for word in redis.ask("COMMAND", "INFO", name)[0][6]))
+                      recorded.get(name) == sorted(word[1:] for word in redis("COMMAND", "INFO", name)[0][6]))
     categories = sorted({word[1:] for words in recorded.values() for word in words})
     asked = refused = 0
-    assert len(commands) > 250 and categories == sorted(corral.ask("ACL", "CAT"))
+    assert len(commands) > 250 and categories == sorted(corral("ACL", "CAT"))
     for _ in range(users):
         user = make_user(dice, commands, categories)
         for place in redis, corral:
-            answer = place.ask("ACL", "SETUSER", "u", *user)
+            answer = place("ACL", "SETUSER", "u", *user)
             assert answer == "+OK", (user, answer)
-        clients = Client(redis_port, "u", "x"), Client(port, "u", "x")
+        clients = connect(redis_port, "u", "x"), connect(port, "u", "x")
         for turn in range(ASKED + SENT):
             name = dice.choice(commands)
             request = make_request(dice, name, theirs[name])
             if turn >= ASKED and request[0] in NOT_SENT:
                 continue
             if turn < ASKED:
-                answers = [place.ask("ACL", "DRYRUN", "u", *request) for place in (redis, corral)]
+                answers = [place("ACL", "DRYRUN", "u", *request) for place in (redis, corral)]
             else:
-                answers = [client.ask(*request) for client in clients]
+                answers = [client(*request) for client in clients]
             asked += 1
             refused += verdict(answers[0]) != "allowed"
             if verdict(answers[0]) != verdict(answers[1]) and not is_nonsense(redis, request):

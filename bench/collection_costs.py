@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""collections.py - measures the memory and CPU time of hashes, sets, sorted sets, lists and streams, and the CPU
+"""collection_costs.py - measures the memory and CPU time of hashes, sets, sorted sets, lists and streams, and the CPU
 time of scripts, compared with redis-server.
 
-    bench/collections.py [KIND...]    prints a table: bytes per member, and CPU of the server per command at
+    bench/collection_costs.py [KIND...]    prints a table: bytes per member, and CPU of the server per command at
                                       pipeline 16. KIND is hash, set, sorted, list, stream, script, numbers: a list of ids,
                                       or other: INFO and HyperLogLog
 
@@ -27,6 +27,11 @@ import subprocess
 import sys
 import tempfile
 import time
+from pathlib import Path
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "tests"))
+from lib.client import Client  # noqa: E402
+from lib.resp import encode as request  # noqa: E402
 
 os.chdir(os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 PORT = int(os.environ.get("BENCH_PORT", "20000"))
@@ -40,11 +45,6 @@ SIZES = {"hash": [5, 50, 5000, 400000], "set": [5, 50, 5000, 400000], "sorted": 
 
 def sizes(kind):
     return [int(size) for size in os.environ.get("BENCH_SIZES", "").split()] or SIZES.get(kind, [5, 50, 5000])
-
-
-def request(*words):
-    words = [w if isinstance(w, bytes) else str(w).encode() for w in words]
-    return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in words)
 
 
 class Server:
@@ -61,6 +61,7 @@ class Server:
                 time.sleep(0.1)
         else:
             sys.exit(name + " does not start")
+        self.client = Client(port)
 
     def ask(self, *batches):
         """Sends each batch on its own connection, with a PING at the end, and reads until the reply to this PING."""
@@ -79,11 +80,7 @@ class Server:
                    for task in glob.glob("/proc/%d/task/*/schedstat" % self.process.pid))
 
     def used(self):
-        self.links[0].sendall(request("INFO", "memory"))
-        text = b""
-        while b"used_memory:" not in text or not text.endswith(b"\n"):
-            text += self.links[0].recv(1 << 20)
-        return int(text.split(b"used_memory:")[1].split()[0])
+        return int(self.client.info("memory")["used_memory"])
 
 
 VERBS = {"hash": "HSET", "times": "HSET", "set": "SADD", "sorted": "ZADD", "list": "RPUSH", "numbers": "RPUSH", "stream": "XADD"}
