@@ -2,6 +2,7 @@
 
 #include <arpa/inet.h>
 #include <hiredis/hiredis.h>
+#include <jansson.h>
 #include <netinet/in.h>
 #include <sodium.h>
 #include <stdio.h>
@@ -85,173 +86,130 @@ static bool is_refusal(const redisReply *r)
 
 /* ---- JSON ---- */
 
-static void add(struct out *json, const char *text)
+/* Shows a string in the same form as the log: readable, with escapes for all bytes that are not text. */
+static json_t *shown(const redisReply *r)
 {
-    out_append(json, text, strlen(text));
-}
+    char text[LOG_TEXT_MAX];
 
-/* Writes printable text as a string. */
-static void add_text(struct out *json, const char *text, size_t len)
-{
-    add(json, "\"");
-    for (const char *at = text; at < text + len; at++) {
-        if (*at == '"' || *at == '\\')
-            add(json, "\\");
-        out_append(json, at, 1);
-    }
-    add(json, "\"");
-}
-
-/* Writes a string in the same form as the log: readable, with escapes for all bytes that are not text. */
-static void add_string(struct out *json, const redisReply *r)
-{
-    char shown[LOG_TEXT_MAX];
-
-    escape_log((struct slice){(const uint8_t *)r->str, r->len}, shown, sizeof shown);
-    add_text(json, shown, strlen(shown));
-}
-
-static void add_number(struct out *json, const char *name, long long value)
-{
-    char text[64];
-
-    snprintf(text, sizeof text, "\"%s\":%lld", name, value);
-    add(json, text);
+    escape_log((struct slice){(const uint8_t *)r->str, r->len}, text, sizeof text);
+    return json_string(text);
 }
 
 /* HOTKEYS GET returns six elements for each key: key K db D qps Q. */
-static void add_hot(struct out *json, const redisReply *hot)
+static void add_hot(json_t *list, const redisReply *hot)
 {
-    bool some = false;
-
-    add(json, "\"hot\":[");
-    for (size_t i = 0; hot->type == REDIS_REPLY_ARRAY && i < hot->elements; i++) {
+    for (size_t i = 0; i < hot->elements; i++) {
         const redisReply *key = hot->element[i];
 
-        if (key->type != REDIS_REPLY_ARRAY || key->elements != 6)
-            continue;
-        add(json, some ? ",{\"key\":" : "{\"key\":");
-        add_string(json, key->element[1]);
-        add(json, ",");
-        add_number(json, "db", key->element[3]->integer);
-        add(json, ",");
-        add_number(json, "rate", key->element[5]->integer);
-        add(json, "}");
-        some = true;
+        if (key->type == REDIS_REPLY_ARRAY && key->elements == 6)
+            json_array_append_new(list,
+                                  json_pack("{so sI sI}", "key", shown(key->element[1]), "db",
+                                            key->element[3]->integer, "rate", key->element[5]->integer));
     }
-    add(json, "]");
 }
 
-static void add_slow(struct out *json, const redisReply *slow)
+static void add_slow(json_t *list, const redisReply *slow)
 {
-    add(json, "\"slow\":[");
-    for (size_t i = 0; slow->type == REDIS_REPLY_ARRAY && i < slow->elements; i++) {
-        const redisReply *entry = slow->element[i], *words = entry->element[3];
+    for (size_t i = 0; i < slow->elements; i++) {
+        redisReply **entry = slow->element[i]->element;
+        json_t *words = json_array();
 
-        add(json, i > 0 ? ",{" : "{");
-        add_number(json, "at", entry->element[1]->integer);
-        add(json, ",");
-        add_number(json, "us", entry->element[2]->integer);
-        add(json, ",\"words\":[");
-        for (size_t w = 0; w < words->elements && w < WORDS_SHOWN; w++) {
-            add(json, w > 0 ? "," : "");
-            add_string(json, words->element[w]);
-        }
-        add(json, "],\"client\":");
-        add_string(json, entry->element[4]);
-        add(json, "}");
+        for (size_t w = 0; w < entry[3]->elements && w < WORDS_SHOWN; w++)
+            json_array_append_new(words, shown(entry[3]->element[w]));
+        json_array_append_new(list, json_pack("{sI sI so so}", "at", entry[1]->integer, "us",
+                                              entry[2]->integer, "words", words, "client", shown(entry[4])));
     }
-    add(json, "]");
 }
 
-/* Writes an array of the lines of INFO that begin with `start`, which includes the CR LF before them. They
- * contain only printable text. */
-static void add_info_lines(struct out *json, const redisReply *info, const char *start)
+/* Adds the lines of INFO that begin with `start`, which includes the CR LF before them. */
+static void add_info_lines(json_t *list, const redisReply *info, const char *start)
 {
-    bool some = false;
-
-    add(json, "[");
-    for (const char *at = info->type == REDIS_REPLY_ERROR ? NULL : strstr(info->str, start); at != NULL;
-         at = strstr(at, start)) {
-        at += 2;
-        add(json, some ? "," : "");
-        add_text(json, at, strcspn(at, "\r"));
-        some = true;
-    }
-    add(json, "]");
+    for (const char *at = strstr(info->str, start); at != NULL; at = strstr(at + 2, start))
+        json_array_append_new(list, json_stringn(at + 2, strcspn(at + 2, "\r")));
 }
 
-static void add_prefixes(struct out *json, const redisReply *info)
+static void add_prefixes(json_t *list, const redisReply *info)
 {
-    add(json, "\"prefixes\":");
-    add_info_lines(json, info, "\r\nprefix");
+    add_info_lines(list, info, "\r\nprefix");
 }
 
-static void add_herds(struct out *json, const redisReply *info)
+static void add_herds(json_t *list, const redisReply *info)
 {
-    add(json, "\"herds\":");
-    add_info_lines(json, info, "\r\nherd_advice");
+    add_info_lines(list, info, "\r\nherd_advice");
 }
 
-/* CLIENT LIST returns a line for each client, which contains only printable text. */
-static void add_clients(struct out *json, const redisReply *list)
+/* CLIENT LIST returns a line for each client. */
+static void add_clients(json_t *list, const redisReply *clients)
 {
     static const char *const fields[] = {" addr=", " name=", " cmd=", " tot-cmds=", " omem="};
-    const char *line = list->type == REDIS_REPLY_ERROR ? "" : list->str, *next;
 
-    add(json, "\"clients\":[");
-    for (bool some = false; (next = strchr(line, '\n')) != NULL; some = true, line = next + 1) {
-        add(json, some ? ",[" : "[");
+    for (const char *line = clients->str, *next; (next = strchr(line, '\n')) != NULL; line = next + 1) {
+        json_t *client = json_array();
+
         for (size_t i = 0; i < sizeof fields / sizeof *fields; i++) {
             const char *at = memmem(line, (size_t)(next - line), fields[i], strlen(fields[i]));
 
-            add(json, i > 0 ? "," : "");
             at = at != NULL ? at + strlen(fields[i]) : next;
-            add_text(json, at, strcspn(at, " \n"));
+            json_array_append_new(client, json_stringn(at, strcspn(at, " \n")));
         }
-        add(json, "]");
+        json_array_append_new(list, client);
     }
-    add(json, "]");
 }
 
-/* CORRAL WHY returns lines, which contain only printable text. */
-static void add_misses(struct out *json, const redisReply *why)
+static void add_misses(json_t *list, const redisReply *why)
 {
-    add(json, "\"why\":[");
-    for (size_t i = 0; why->type == REDIS_REPLY_ARRAY && i < why->elements; i++) {
-        add(json, i > 0 ? "," : "");
-        add_text(json, why->element[i]->str, why->element[i]->len);
-    }
-    add(json, "]");
+    for (size_t i = 0; i < why->elements; i++)
+        json_array_append_new(list, json_stringn(why->element[i]->str, why->element[i]->len));
 }
 
-static enum keys_answer ask(redisContext *node, struct out *json)
+static enum keys_answer ask(redisContext *node, json_t *page)
 {
     static const struct {
-        const char *command;
-        void (*add)(struct out *json, const redisReply *reply);
+        const char *name, *command;
+        void (*add)(json_t *list, const redisReply *reply);
         bool needed; /* users without the right to one of the others see the rest */
-    } parts[] = {{"HOTKEYS GET", add_hot, true},         {"SLOWLOG GET 10", add_slow, true},
-                 {"INFO prefixes", add_prefixes, false}, {"INFO herd", add_herds, false},
-                 {"CLIENT LIST", add_clients, false},    {"CORRAL WHY", add_misses, false}};
+    } parts[] = {
+        {"hot", "HOTKEYS GET", add_hot, true},
+        {"slow", "SLOWLOG GET 10", add_slow, true},
+        {"prefixes", "INFO prefixes", add_prefixes, false},
+        {"herds", "INFO herd", add_herds, false},
+        {"clients", "CLIENT LIST", add_clients, false},
+        {"why", "CORRAL WHY", add_misses, false},
+    };
 
     for (size_t i = 0; i < sizeof parts / sizeof *parts; i++) {
         redisReply *reply = redisCommand(node, parts[i].command);
-        bool refused = reply != NULL && parts[i].needed && is_refusal(reply);
+        json_t *list;
 
-        add(json, i > 0 ? "," : "{");
-        if (reply != NULL && !refused)
-            parts[i].add(json, reply);
+        if (reply == NULL)
+            return KEYS_FAILED;
+        if (parts[i].needed && is_refusal(reply)) {
+            freeReplyObject(reply);
+            return KEYS_NEED_PASSWORD;
+        }
+        list = json_array();
+        if (reply->type != REDIS_REPLY_ERROR)
+            parts[i].add(list, reply);
         freeReplyObject(reply);
-        if (reply == NULL || refused)
-            return refused ? KEYS_NEED_PASSWORD : KEYS_FAILED;
+        if (json_object_set_new(page, parts[i].name, list) != 0)
+            return KEYS_FAILED;
     }
-    add(json, "}");
-    return json->failed ? KEYS_FAILED : KEYS_HERE;
+    return KEYS_HERE;
+}
+
+static enum keys_answer write_page(redisContext *node, char **json)
+{
+    json_t *page = json_object();
+    enum keys_answer answer = ask(node, page);
+
+    if (answer == KEYS_HERE && (*json = json_dumps(page, JSON_COMPACT)) == NULL)
+        answer = KEYS_FAILED;
+    json_decref(page);
+    return answer;
 }
 
 enum keys_answer keys_write(struct server *server, const struct sockaddr *from, const char *host,
-                            const char *authorization, struct out *json)
+                            const char *authorization, char **json)
 {
     char room[CREDENTIALS_MAX];
     const char *name = NULL, *password = NULL;
@@ -268,7 +226,7 @@ enum keys_answer keys_write(struct server *server, const struct sockaddr *from, 
     if (named)
         welcome = redisCommand(node, "AUTH %s %s", name, password);
     if (!named || (welcome != NULL && !is_refusal(welcome)))
-        answer = ask(node, json);
+        answer = write_page(node, json);
     freeReplyObject(welcome);
     redisFree(node);
     sodium_memzero(room, sizeof room);

@@ -8,8 +8,6 @@
 #include <stdbool.h>
 #include <sys/socket.h>
 
-#include "server/core/out.h"
-
 struct server;
 
 enum keys_answer {
@@ -19,9 +17,9 @@ enum keys_answer {
     KEYS_FAILED,
 };
 
-/* Appends the data to `json`. `authorization` is the HTTP header with this name, or NULL. `host` is the name
- * of the node in the request. */
+/* With KEYS_HERE, the caller frees `*json`. `authorization` is the HTTP header with this name, or NULL.
+ * `host` is the name of the node in the request. */
 enum keys_answer keys_write(struct server *server, const struct sockaddr *from, const char *host,
-                            const char *authorization, struct out *json);
+                            const char *authorization, char **json);
 
 #endif
