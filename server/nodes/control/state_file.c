@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "protocol/hex.h"
 #include "server/base/lock.h"
 #include "server/base/log.h"
 #include "server/base/process/libc_gaps.h"
@@ -22,25 +23,16 @@ enum {
         512 + STATE_PEERS_MAX * (ADDRESS_TEXT_MAX + 8) + VOTER_SET_MAX * LINE_BYTES + STATE_VOTERS_BYTES,
 };
 
-static int hex_digit(uint8_t c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    if (c >= 'a' && c <= 'f')
-        return c - 'a' + 10;
-    return c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
-}
-
 bool node_id_from_text(struct slice text, struct node_id *id)
 {
     if (text.len != NODE_ID_TEXT)
         return false;
     for (size_t i = 0; i < NODE_ID_BYTES; i++) {
-        int high = hex_digit(text.data[2 * i]), low = hex_digit(text.data[2 * i + 1]);
+        int byte = hex_read(text.data + 2 * i, 2);
 
-        if (high < 0 || low < 0)
+        if (byte < 0)
             return false;
-        id->bytes[i] = (uint8_t)(high << 4 | low);
+        id->bytes[i] = (uint8_t)byte;
     }
     return true;
 }
