@@ -292,7 +292,7 @@ static bool include(struct reading *r, const char *where, const char *const *wor
 /* Reads one line of a file. Returns the position of the option that it sets, or one of OPTION_LINE_... */
 static int read_line(struct reading *r, const char *where, char *line, size_t length)
 {
-    const char *words[OPTION_WORDS_MAX], *why = "a value cannot hold a zero byte";
+    const char *words[OPTION_WORDS_MAX], *why = "a value cannot hold a zero byte: save the file as UTF-8";
     size_t mark = encoding_mark(line, length);
     int count = memchr(line, '\0', length) != NULL ? -1 : option_line_split(line + mark, words, &why);
 
