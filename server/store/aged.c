@@ -1,7 +1,7 @@
 /* aged.c - applies the limits on the age of copies (groups/age_limits.h) to the items.
  *
  * Hidden items stay in the store: dropped.c lets readers miss them, and removes those that somebody edits.
- * Brief values have ITEM_META_BRIEF. Nothing makes their life longer. */
+ * Brief values have ITEM_META_BRIEF, also after store_edit_limit(). Nothing makes their life longer. */
 #include <stdio.h>
 
 #include "server/store/eviction/sampling.h"
@@ -64,8 +64,7 @@ void store_edit_deleted(const struct store_edit *e)
         followed_deleted(e->shard->followed, e->key.db, key_slice(&e->key), e->key.hash, e->now);
 }
 
-/* The value is brief from now on, and is gone at this time, including its grace. */
-static void end_by(struct store_value *v, int64_t until)
+void aged_end_by(struct store_value *v, int64_t until)
 {
     v->brief = true;
     if (v->expires.ms == 0 || v->expires.ms > until) {
@@ -93,16 +92,18 @@ void aged_limit(struct store_edit *e, struct store_value *v)
     if (v->state & ITEM_PENDING) /* the item has no value yet */
         return;
     if (same && e->brief)
-        end_by(v, e->expires.ms + e->herd.grace_ms);
+        aged_end_by(v, e->expires.ms + e->herd.grace_ms);
+    if (e->shard->followed == NULL || !followed_has(e->shard->followed, e->key.db, name))
+        return;
     if (!same || v->tagged) {
         if (v->tags == NULL)
             store_edit_tags(e, &kept);
         item = grouped_in(&e->key, v->tags != NULL ? v->tags : &kept);
         until = followed_until(e->shard->followed, &item, e->key.hash, e->now);
         if (until.ms != 0)
-            end_by(v, until.ms);
+            aged_end_by(v, until.ms);
     }
     /* A value that was invalidated lacks a change. This change came after the last ticket. */
-    if ((v->state & ITEM_STALE) && followed_has(e->shard->followed, e->key.db, name))
-        end_by(v, followed_visible_until(e->shard->followed, e->key.db, name).ms);
+    if (v->state & ITEM_STALE)
+        aged_end_by(v, followed_visible_until(e->shard->followed, e->key.db, name).ms);
 }

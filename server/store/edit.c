@@ -223,8 +223,12 @@ instant store_edit_steady(const struct store_edit *e)
     return e->local->steady.ms != 0 ? e->local->steady : e->now;
 }
 
+static void apply_limit(struct store_edit *e);
+
 static void __attribute__((noinline)) end_marked(struct store_edit *e)
 {
+    if ((e->marks & MARK_LIMITED) && exists(e))
+        apply_limit(e);
     if (e->marks & MARK_COPIED)
         copied_look(e->store, e->local, &e->key);
     if (e->marks & MARK_KEPT)
@@ -301,7 +305,7 @@ static enum store_status rewrite(struct store_edit *e, struct store_value *v)
     v->flags = e->flags;
     v->key_binary = e->key_binary;
     v->again = true;
-    v->brief = e->brief;
+    v->brief |= e->brief;
     e->local->keep_changes.what |= CHANGED_HEAD;
     if (word0_flags(f.shape.word0) & ITEM_BLOB) {
         blob = item_blob_of(&f).blob;
@@ -317,6 +321,24 @@ static enum store_status rewrite(struct store_edit *e, struct store_value *v)
         e->fetched = true;
     }
     return status;
+}
+
+void store_edit_limit(struct store_edit *e, span life, uint32_t fill_ms)
+{
+    e->marks |= MARK_LIMITED;
+    e->limit_ms = (uint32_t)life.ms;
+    e->limit_fill_ms = fill_ms;
+}
+
+static void apply_limit(struct store_edit *e)
+{
+    struct store_value v = {.expires = e->expires, .state = e->state, .cas = e->cas, .herd = e->herd};
+
+    aged_end_by(&v, e->now.ms + e->limit_ms);
+    if (v.expires.ms != e->expires.ms)
+        v.herd.fill_ms = e->limit_fill_ms;
+    if (rewrite(e, &v) != STORE_OK)
+        store_edit_drop(e);
 }
 
 /* Makes sure that the item has room for this expiry, unless it is so far away that the item must be stored

@@ -13,6 +13,8 @@ enum store_status edit_put_quietly(struct store_edit *e, const struct store_valu
 void edit_drop_quietly(struct store_edit *e);
 /* Limits the life of a value that is about to be stored, see aged.c. */
 void aged_limit(struct store_edit *e, struct store_value *v);
+/* Makes the value brief. It is gone at this time, including its grace. */
+void aged_end_by(struct store_value *v, int64_t until);
 /* Reports a use of the key to the policy, because overwriting an item counts as one. */
 void edit_touch_written(struct shard *s, const struct found *f);
 /* Returns the length up to which an item can grow at its place: dead bytes behind it belong to its room. */

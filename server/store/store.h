@@ -282,9 +282,10 @@ struct store_observer;
 
 /* Why a read or an edit must look more closely at its key, as a combination of bits. Private. */
 enum store_mark {
-    MARK_COPIED = 1, /* other nodes have copies of items */
-    MARK_KEPT = 2,   /* the key may be a kept one, and these are watched (keep_watch.h) */
-    MARK_WATCHED = 4 /* only in an edit: its changes are reported */
+    MARK_COPIED = 1,  /* other nodes have copies of items */
+    MARK_KEPT = 2,    /* the key may be a kept one, and these are watched (keep_watch.h) */
+    MARK_WATCHED = 4, /* only in an edit: its changes are reported */
+    MARK_LIMITED = 8  /* only in an edit: see store_edit_limit() */
 };
 
 struct store_edit {
@@ -319,6 +320,7 @@ struct store_edit {
     /* where the item was found. This stays valid while `changes` of the shard has the same value */
     uint64_t seen_changes;
     uint32_t slot, ref;
+    uint32_t limit_ms, limit_fill_ms; /* with MARK_LIMITED */
 };
 
 /* Locks the key's shard until store_edit_end(). In between, do no I/O and open no second edit. */
@@ -379,6 +381,9 @@ enum store_status store_edit_expire(struct store_edit *edit, instant expires);
  * the past that the grace is over, too, the item is dropped. */
 enum store_status store_edit_mark(struct store_edit *edit, uint8_t state, instant expires,
                                   const struct store_herd *herd);
+/* Makes the value that the key has at the end of this edit brief, so that it is gone after `life` at the
+ * latest. If this shortens its life, it gets the load time `fill_ms`. */
+void store_edit_limit(struct store_edit *edit, span life, uint32_t fill_ms);
 /* Creates a pending item without a value, which lives as long as the lease. The key must not exist, or
  * its item must be pending. Observers are not informed, because readers see no difference. */
 enum store_status store_edit_reserve(struct store_edit *edit, const struct store_herd *lease);
