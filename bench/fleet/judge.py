@@ -30,7 +30,8 @@ def longest_query_s(case: Case) -> float:
 def every_reader_can_wait(case: Case) -> bool:
     park = re.search(r"\bpark (\d+)", case.server)
     park_ms = int(park[1]) if park else MEMCACHED_PARK_MS if case.store == "memcached" else DEFAULT_PARK_MS
-    return case.shape in ("threads", "rails") and case.server != "none" and longest_query_s(case) * 1000 < park_ms
+    is_in_time = case.query != "failing" and longest_query_s(case) * 1000 < park_ms
+    return case.shape in ("threads", "rails") and case.server != "none" and is_in_time
 
 
 def early_refresh_factor(options: Options, case: Case) -> float:

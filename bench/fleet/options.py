@@ -80,9 +80,10 @@ def read_options(words: list[str], description: str | None = None) -> Options:
     add = parser.add_argument
     add("--bin", type=Path, default=os.environ.get("BENCH_BIN", ROOT / "bin"), help="the directory of corrald and corral")
     add("--redis", default=os.environ.get("REDIS", "redis-server"), help="redis-server, or its directory")
-    add("--shapes", type=names, default="threads,pool,shared", help="; ".join(map(": ".join, SHAPES.items())))
+    add("--shapes", type=names, default="threads,pool,shared,merged", help="; ".join(map(": ".join, SHAPES.items())))
     add("--stores", type=names, default="set", help="; ".join(f"{name}: {kind.__doc__}" for name, kind in STORES.items()))
-    add("--queries", type=names, default="20,300,2000,mixed", help="in ms; mixed: 20, but 2000 for one page in 4")
+    add("--queries", type=names, default="20,300,2000,mixed,failing",
+        help="in ms; mixed: 20, but 2000 for one page in 4; failing: 300, and simulated clients store nothing after one in 20")
     add("--servers", type=names, default="redis,none,rule,grace 30000,early on",
         help="redis, none (Corral without a rule), rule (a plain rule for page:*), or the settings of that rule")
     add("--causes", type=names, default=",".join(CAUSES), help=", ".join(CAUSES))
@@ -107,8 +108,8 @@ def read_options(words: list[str], description: str | None = None) -> Options:
     for chosen, known in ((options.shapes, list(SHAPES)), (options.stores, list(STORES)), (options.causes, list(CAUSES))):
         for name in set(chosen) - set(known):
             parser.error(f"'{name}' is unknown: choose from {', '.join(known)}")
-    if not all(query == "mixed" or query.isdecimal() for query in options.queries):
-        parser.error("--queries takes milliseconds or 'mixed'")
+    if not all(query in ("mixed", "failing") or query.isdecimal() for query in options.queries):
+        parser.error("--queries takes milliseconds, 'mixed' or 'failing'")
     if min(*options.nodes, options.threads, options.processes, options.rate, options.ttl, options.seconds) <= 0:
         parser.error("--nodes, --threads, --processes, --rate, --ttl and --seconds must be positive")
     if LIBRARIES.keys() & options.shapes and (options.nx or options.checks or options.delete != "DEL"):

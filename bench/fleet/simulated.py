@@ -1,4 +1,5 @@
 """simulated.py - clients that use their connections like the common libraries do."""
+from collections import Counter
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
@@ -12,6 +13,7 @@ from wire import Connection, Link, Pool, parse_memcached, parse_resp, resp
 
 POOL_SIZE = 8
 POLL_S = 0.02
+FAILS_EVERY, FIRST_FAILURE = 20, 3  # of the loads of each key
 
 
 class Singleflight:
@@ -47,7 +49,8 @@ class SimulatedClient:
         self.ports = server.memcached_ports if store == "memcached" else server.ports
         self.parse = parse_memcached if store == "memcached" else parse_resp
         self.machines = 1 if is_redis else 250  # Redis's protected mode accepts only 127.0.0.1
-        self.singleflight = Singleflight()
+        self.singleflight, self.has_failures = Singleflight(), case.query == "failing"
+        self.loads: Counter[str] = Counter()
         self.links = [self.new_link(process) for process in range(options.processes)]
         self.idle_by_node = [self.links[node::case.nodes] for node in range(case.nodes)]  # only for threads
 
@@ -108,7 +111,9 @@ class SimulatedClient:
         if self.shape == "locked" and (found := (yield from self.look_up(link, key))) is not None:
             return found
         text = yield from load()
-        yield from self.store.put(link, key, text, ttl)
+        self.loads[key] += 1
+        if not self.has_failures or self.loads[key] % FAILS_EVERY != FIRST_FAILURE:
+            yield from self.store.put(link, key, text, ttl)
         return text
 
     def fetch_with_lease(self, process: int, key: str, ttl: float, load: Load) -> Task[Page]:

@@ -51,7 +51,7 @@ def schedule(options: Options) -> list[Request]:
 def query_s(case: Case, rank: int, jitter: float) -> float:
     if case.query == "mixed":
         return jitter * (2 if rank == SLOW_RANK else 0.02)
-    return jitter * int(case.query) / 1000
+    return jitter * (0.3 if case.query == "failing" else int(case.query) / 1000)
 
 
 def ttl_s(options: Options, case: Case, request: Request) -> float:
