@@ -49,6 +49,7 @@ static void note_alone(struct exec *x, bool claims)
     if (x->worker->links != NULL)
         worker_look_at_clock(x->worker); /* the right to serve the keys may have ended */
     x->alone = true;
+    x->alone_count++;
     x->claims = claims;
     journal_begin_group(x);
     x->db = server_db(x->server, x->session->db); /* another worker may have run SWAPDB before */

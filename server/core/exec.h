@@ -71,6 +71,7 @@ struct exec {
     struct origin_findings *origin_findings;
     uint32_t writes;      /* counts some writes, to note a part of them; see herd/protect.h */
     uint64_t reloader;    /* with `woken`: the client that reloads a key, or 0; see herd/loads/reload.h */
+    uint64_t alone_count; /* how often `alone` has become true */
     struct blob *backing; /* the blob that contains the request's bytes, or NULL */
     const struct delete_guard
         *guard; /* of a client's delete that has waited, or NULL; see delete_guard_of() */

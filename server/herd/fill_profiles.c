@@ -160,7 +160,6 @@ struct fill_profile fill_profiles_of(const struct fill_profiles *table, struct p
         .wasted_wait = flags & WASTED_WAIT,
         .looks_twice = flags & LOOKS_TWICE,
         .lock = own_lock_of(atomic_load_explicit(&all->lock, memory_order_relaxed), steady),
-        .young = atomic_load_explicit(&all->seen, memory_order_relaxed) < MANY,
         .pooled = atomic_load_explicit(&all->flags, memory_order_relaxed) & POOLED,
         .tagged = atomic_load_explicit(&all->flags, memory_order_relaxed) & TAGGED,
         .slowest_ms = atomic_load_explicit(&all->slowest_ms, memory_order_relaxed),

@@ -37,7 +37,6 @@ struct fill_profile {
     bool wasted_wait;
     bool looks_twice; /* the same, but over one connection, so the node recognises the second read */
     bool tagged;      /* values have come with tags */
-    bool young;       /* too few values have come to rule out a pool */
     bool pooled;      /* values often come over another connection than their miss */
     bool measured; /* `took_ms` comes from several loads, or from one for which clients have waited in vain */
     bool busy;     /* there are enough samples for the moment, so do not report ordinary events */

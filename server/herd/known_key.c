@@ -65,15 +65,6 @@ bool known_was_just_deleted(const struct exec *x, const struct key *key, instant
     return recent_keys_has(&x->server->herd->fetching->deleted, key->hash, when, (span){COMMIT_MS});
 }
 
-/* Returns a number that is the same for all keys that the client asks for at once. Returns 0 for a request
- * from another node, because nodes do not say which keys belong together. */
-static uint32_t turn_of(const struct exec *x)
-{
-    const struct session *s = x->session;
-
-    return x->asked != NULL ? 0 : (uint32_t)((s->id << 20) + s->commands) | 1u << 31;
-}
-
 int64_t known_max_wait_ms(const struct exec *x, const struct herd_rule *rule)
 {
     uint32_t ms = max_wait_ms(x);
@@ -127,7 +118,6 @@ static uint8_t address_hash_of(const struct exec *x)
 static void apply_rule(const struct exec *x, const struct known *k, int64_t lease, struct fetching_by *by)
 {
     by->slowest.ms = k->fill_profile.slowest_ms;
-    by->young = k->fill_profile.young;
     by->pooled = k->fill_profile.pooled;
     by->lock = k->fill_profile.lock;
     by->looks_twice |= by->lock == OWN_LOCK_REREADS;
@@ -167,7 +157,7 @@ struct fetching_by known_fetch(struct exec *x, const struct key *key, const stru
                              .drops = store_last_drop(x->store),
                              .dropped = store_last_drop_of(x->store, key, tags),
                              .store = x->store,
-                             .turn = turn_of(x),
+                             .transaction = known_transaction(x),
                              /* On a busy machine, this turn may have begun long ago. Then a value would seem
                               * to come as soon as it was missed. */
                              .now = clock_steady(),

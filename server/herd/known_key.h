@@ -32,6 +32,11 @@ static inline struct slice known_name(const struct exec *x, const struct key *ke
 {
     return x->worker->routes.routes != NULL ? key_slice(key) : (struct slice){0};
 }
+/* Returns fetching_by.transaction. */
+static inline uint64_t known_transaction(const struct exec *x)
+{
+    return x->alone ? x->alone_count << 16 | x->worker->index : 0;
+}
 /* Gives the fetch at least this time before another client is sent. */
 void known_wait_longer(struct fetching_by *by, int64_t ms);
 

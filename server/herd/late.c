@@ -1,7 +1,9 @@
 /* late.c - the second half of protect.h: values that clients store, and keys that they delete. Values of keys
  * with a rule are refused if they came too late. */
 #include <stdlib.h>
+#include <sys/param.h>
 
+#include "server/base/check.h"
 #include "server/base/gate.h"
 #include "server/herd/known_key.h"
 #include "server/herd/loads/reload.h"
@@ -11,12 +13,16 @@
 #include "server/herd/places.h"
 #include "server/herd/protect.h"
 #include "server/herd/refresh.h"
-#include "server/nodes/control/routes.h"
 #include "server/store/eviction/keep_all.h"
+
+static bool lacks_records(const struct exec *x)
+{
+    return loads_are_unknown(x->worker) || x->steady.ms < x->server->herd->fetching->restarted_until_ms;
+}
 
 bool protect_has_missed(const struct exec *x, const struct key *key)
 {
-    return protect_was_missed_elsewhere(x) || open_misses_has(x->worker, key->hash, false) ||
+    return protect_was_missed_elsewhere(x) || open_misses_has(x->worker, key->hash) || lacks_records(x) ||
            misses_find(misses_owner(x->session, x->asked), key->hash, places_owner(x)) != NULL;
 }
 
@@ -27,40 +33,36 @@ bool protect_has_uncounted_slow(const struct exec *x, const struct key *key)
     return load.is_deleted || (load.until.ms != 0 && load.drops != (uint32_t)store_last_drop(x->store));
 }
 
-/* Returns true if the key counts as deleted only because all forgotten keys do. On a busy node, this may
- * never end, so fresh values cannot wait for it. */
-static bool is_presumed_deleted(const struct fetching *f, const struct fetching_by *by)
+/* Returns true if the value probably belongs to a load that the node counts. If several threads use the
+ * connection, the uncounted loads must be overdue, unless all forgotten keys count as deleted. */
+static bool seems_counted(const struct fetching *f, const struct fetching_by *by,
+                          const struct fetching_value *v, instant uncounted_until)
 {
-    return by->now.ms < f->forgotten->all_deleted_until_ms && by->now.ms >= f->lost_until_ms &&
-           !forgotten_find(f->forgotten, by->key, false, by->now).is_deleted;
+    if (!v->ends_fetch)
+        return by->own == OWN_FRESH;
+    if (fetching_is_shared(f, by))
+        return by->own == OWN_UNKNOWN || by->now.ms < f->forgotten->all_deleted_until_ms ||
+               since(uncounted_until, by->now).ms <= by->longest.ms - by->lost_after.ms;
+    /* Readers may also wait for the value of a connection that looks like a writer's. */
+    return !v->sample.unmatched ||
+           (by->waiting > 0 && by->own == OWN_NONE && !pools_is_reader(f->pools, by->client));
 }
 
-/* Returns true if the value belongs to a load that the node counts. If several threads use the connection,
- * that is only likely, and with a rule it is not enough while the uncounted values are still due. */
-static bool is_explained(const struct fetching *f, const struct fetching_by *by,
-                         const struct fetching_value *v, bool is_shared, instant uncounted_until)
+/* The fence proves nothing if a delete may have overtaken a load that it does not count. A conditional store
+ * may take a lock or start a counter, and a part may belong to any value, so they are not refused. */
+static enum stale_verdict judge_uncounted(const struct exec *x, const struct fetching_by *by,
+                                          const struct fetching_value *v, struct forgotten_load load,
+                                          enum protect_store how)
 {
-    if (is_shared && by->own != OWN_UNKNOWN &&
-        since(uncounted_until, by->now).ms > by->longest.ms - by->lost_after.ms &&
-        !is_presumed_deleted(f, by))
-        return false;
-    return (load_cases[v->state].ends_fetch && (!v->sample.unmatched || is_shared)) ||
-           (by->own == OWN_FRESH && !by->own_dropped);
-}
+    bool has_rule = by->own != OWN_UNKNOWN;
 
-/* Returns true if the value may come from a load that the node does not count, and that was overtaken. */
-static bool may_be_uncounted(const struct exec *x, const struct key *key, const struct fetching_by *by,
-                             const struct fetching_value *v, bool is_shared)
-{
-    struct forgotten_load load = loads_uncounted(x->worker, key);
-
-    if (load.until.ms == 0 || is_explained(x->server->herd->fetching, by, v, is_shared, load.until))
-        return false;
-    /* Readers wait for this value, and its connection looks like a writer's. */
-    if (load_cases[v->state].ends_fetch && by->waiting > 0 && by->own == OWN_NONE &&
-        !pools_is_reader(x->server->herd->fetching->pools, by->client))
-        return false;
-    return load.is_deleted || fetching_was_dropped(by, load.drops);
+    if (load.until.ms == 0 || !(load.is_deleted || fetching_was_dropped(by, load.drops)))
+        return has_rule && lacks_records(x) ? VALUE_PROBATION : VALUE_STORE;
+    if (!has_rule && (how != PROTECT_WHOLE || by->limited))
+        return VALUE_STORE;
+    return how != PROTECT_WHOLE || seems_counted(x->server->herd->fetching, by, v, load.until)
+               ? VALUE_PROBATION
+               : VALUE_DELETE;
 }
 
 /* Ends the misses of the client in both places of misses.h. Only its connection knows those that a previous
@@ -76,8 +78,6 @@ static bool take_both(struct exec *x, const struct key *key, uint64_t client, st
         *miss = listed;
         return true;
     }
-    if (is_open && is_before(miss->old_at, listed.old_at))
-        miss->old_at = listed.old_at;
     return is_open;
 }
 
@@ -87,19 +87,10 @@ static bool take_miss(struct exec *x, const struct key *key, struct fetching_by 
     by->own = OWN_NONE;
     if (!take_both(x, key, by->client, miss))
         return false;
-    if (protect_is_atomic(x) && miss->cleared_at.ms == x->steady.ms)
+    if (by->transaction != 0 && miss->cleared_in == by->transaction)
         miss->when = miss->cleared;
-    if (fetching_has_changed(x->server->herd->fetching, by->key, miss->when))
-        by->own = OWN_OLD;
-    else
-        by->own = miss->old_at.ms != 0 ? OWN_MIXED : OWN_FRESH;
-    by->clears = by->own == OWN_FRESH && miss->when == miss->cleared && miss->cleared != 0 &&
-                 !fetching_was_dropped(by, miss->drops);
+    by->own = fetching_has_changed(x->server->herd->fetching, by->key, miss->when) ? OWN_OLD : OWN_FRESH;
     by->missed_twice = miss->streak > 1;
-    by->has_rival = by->missed_twice && open_misses_has(x->worker, key->hash, true);
-    by->own_age = since(by->now, miss->at);
-    by->old_age = since(by->now, miss->old_at);
-    by->own_dropped = fetching_was_dropped(by, miss->drops);
     return true;
 }
 
@@ -111,7 +102,7 @@ static void learn(struct exec *x, const struct store_edit *edit, const struct kn
     struct advice_cause cause = {ADVICE_OLD_VALUES, (uint32_t)v->sample.took.ms,
                                  (uint32_t)known_max_wait_ms(x, k->rule)};
 
-    if (v->state == LOAD_TOLERATED && k->fill_profile.filled)
+    if (v->is_old && v->verdict == VALUE_STORE && k->rule == NULL && k->fill_profile.filled)
         advice_note(&h->advice, herd_name(edit), cause);
     cause.reason = v->crowd == CROWD_BLOCKED                              ? ADVICE_CONNECTIONS
                    : !fetching_fits(v->sample.took.ms, cause.max_wait_ms) ? ADVICE_SLOW
@@ -131,11 +122,11 @@ static void learn(struct exec *x, const struct store_edit *edit, const struct kn
 /* Learns whether this kind's clients use pools. A connection that has never missed a key is a writer's. */
 static void learn_pools(struct exec *x, const struct known *k, const struct fetching_value *v)
 {
-    bool is_surplus = v->state == LOAD_SURPLUS || v->state == LOAD_HIDES_WRITE;
+    bool is_surplus = !v->answers && v->verdict >= VALUE_DELETE;
 
-    if (is_surplus ||
-        (v->sample.unmatched && pools_is_reader(x->server->herd->fetching->pools, places_owner(x)) &&
-         (v->sample.teaches || !k->fill_profile.pooled)))
+    if (is_surplus || (v->ends_fetch && v->sample.unmatched &&
+                       pools_is_reader(x->server->herd->fetching->pools, places_owner(x)) &&
+                       (v->sample.teaches || !k->fill_profile.pooled)))
         fill_profiles_unmatched(x->server->herd->fill_profiles, k->prefix, is_surplus, x->steady);
 }
 
@@ -143,9 +134,9 @@ static void learn_pools(struct exec *x, const struct known *k, const struct fetc
 static uint32_t note_took(struct exec *x, const struct known *k, const struct fetching_value *v,
                           const struct miss *own)
 {
-    CHECK(own != NULL || load_cases[v->state].ends_fetch);
+    CHECK(own != NULL || v->ends_fetch);
     bool exact = own != NULL && !own->several && !k->fill_profile.pooled;
-    bool is_own = exact || !load_cases[v->state].ends_fetch;
+    bool is_own = exact || !v->ends_fetch;
     uint32_t took = (uint32_t)(is_own ? since(x->steady, own->at).ms : v->sample.took.ms);
 
     counter_add(x->counters, herd_fills, 1);
@@ -158,14 +149,14 @@ static uint32_t note_took(struct exec *x, const struct known *k, const struct fe
 
 /* The refused value may also be a new one, which its client has not loaded. So the value in the cache has to
  * go, and those that are being loaded are old, also with a lease. */
-static void refuse(struct exec *x, struct store_edit *edit, enum load_action action, bool own)
+static void refuse(struct exec *x, struct store_edit *edit, const struct fetching_value *v, bool own)
 {
-    bool drops = action == VALUE_DELETE || !lease_is_out(edit);
+    bool drops = !v->late || !lease_is_out(edit);
 
     herd_note_late(x, herd_name(edit));
-    if (action == VALUE_IGNORE)
+    if (v->verdict == VALUE_IGNORE && !v->late && edit->found)
         return;
-    if (action == VALUE_DELETE && !own)
+    if (!v->late && !own)
         fetching_changed(x->server->herd->fetching, edit->key.hash);
     if (drops && edit->found)
         store_edit_drop(edit);
@@ -179,22 +170,55 @@ static void refuse(struct exec *x, struct store_edit *edit, enum load_action act
 static bool may_be_loaded(const struct fetching *f, const struct fetching_by *by,
                           const struct fetching_value *v)
 {
-    return load_cases[v->state].ends_fetch &&
-           (!v->sample.unmatched || v->sample.reread || by->pooled ||
-            (by->own == OWN_UNKNOWN ? v->spare > 0 : pools_is_reader(f->pools, by->client)));
+    return v->ends_fetch && (!v->sample.unmatched || v->sample.reread || by->pooled ||
+                             (by->own == OWN_UNKNOWN ? v->spare > 0 : pools_is_reader(f->pools, by->client)));
+}
+
+/* Judges a value. All that can let it stay is here: the fence, and the loads that the fence does not count.
+ */
+static struct fetching_value judge(struct exec *x, const struct store_edit *edit, const struct known *k,
+                                   struct fetching_by *by, struct slice bytes, enum protect_store how)
+{
+    struct fetching *f = x->server->herd->fetching;
+    struct forgotten_load uncounted = loads_uncounted(x->worker, &edit->key);
+    unsigned marks = pools_marks(f->pools, by->client);
+    struct fetching_value v;
+
+    by->is_value = true;
+    by->partial = how == PROTECT_PART;
+    by->adds_fields = k->rule != NULL && by->partial && edit->found && state_exists(edit->state) &&
+                      (by->own != OWN_FRESH || fetching_is_shared(f, by));
+    by->may_be_uncounted = k->rule != NULL && (uncounted.until.ms != 0 || loads_are_unknown(x->worker));
+    by->serves_many = (marks & POOLS_SHARED) || (marks != 0 && by->pooled);
+    by->waiting = waiters_count(x->server->herd->waiters, by->key, edit->key.db);
+    v = fetching_stored(f, by, bytes);
+    if (k->rule != NULL)
+        learn_pools(x, k, &v);
+    else if (by->partial)
+        v.verdict = VALUE_STORE;
+    enum stale_verdict verdict = judge_uncounted(x, by, &v, uncounted, how);
+
+    v.verdict = MAX(v.verdict, verdict);
+    return v;
+}
+
+/* The reload of a hash would keep its limit, so only a string is refreshed early. */
+static void put_on_probation(struct store_edit *edit, const struct store_value *value,
+                             const struct fetching_by *by)
+{
+    uint32_t took_ms = value != NULL ? value->herd.fill_ms : 0;
+
+    store_edit_limit(edit, by->longest, took_ms > 0 ? refresh_planned_ms(took_ms, by->longest) : 0);
+    if (by->limited) /* so that it also keeps to its max-age */
+        store_edit_deleted(edit);
 }
 
 enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, struct store_value *value,
                                     bool is_there, enum protect_store how)
 {
     struct herd *h = x->server->herd;
-    struct fetching_value v;
-    struct fetching_by by;
     struct miss miss;
     struct known k;
-    enum load_cached cached = is_there ? CACHED_SAME : edit->found ? CACHED_OTHER : CACHED_NOTHING;
-    enum load_action action;
-    bool own, accepts, is_shared;
 
     if (!protect_has_rule(x, herd_name(edit)) &&
         fetching_stored_simply(h->fetching, edit->key.hash, places_owner(x), store_last_drop(x->store))) {
@@ -203,48 +227,38 @@ enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, str
     }
     if (!known_find(x, &edit->key, &k))
         return PROTECT_IN_TIME;
-    by = known_fetch(x, &edit->key, value != NULL ? value->tags : NULL, &k);
-    own = k.rule != NULL && take_miss(x, &edit->key, &by, &miss);
-    /* max-age promises more than a guess can keep, and it stores an ambiguous value anyway */
-    by.trusts = !by.limited && (k.rule != NULL || !x->session->is_pooled);
-    by.reconnects = routes_saw_departure(x->worker, by.lost_after);
+    struct fetching_by by = known_fetch(x, &edit->key, value != NULL ? value->tags : NULL, &k);
+    bool own = k.rule != NULL && take_miss(x, &edit->key, &by, &miss);
+    bool is_shared = fetching_is_shared(h->fetching, &by);
+
     by.replaces = edit->found && !is_there;
-    by.partial = how == PROTECT_PART;
-    by.waiting = waiters_count(h->waiters, by.key, edit->key.db);
-    is_shared = fetching_is_shared(h->fetching, &by);
-    v = fetching_stored(h->fetching, &by, value != NULL ? value->head : (struct slice){0});
-    /* A conditional store may take a lock or start a counter, so a forgotten load must not refuse it. */
-    if (how == PROTECT_WHOLE && (k.rule != NULL || !by.limited) &&
-        may_be_uncounted(x, &edit->key, &by, &v, is_shared))
-        v.state = load_cases[v.state].if_forgotten;
-    if (how == PROTECT_PART && k.rule == NULL && v.state == LOAD_STALE)
-        v.state = LOAD_TOLERATED;
-    CHECK(k.rule != NULL || (!v.late && v.state != LOAD_SUPERSEDED && v.state != LOAD_SURPLUS));
-    if (k.rule != NULL) {
-        v.late |= protect_was_missed_elsewhere(x) ||
-                  (own && miss.moved != misses_moved(x->worker, herd_name(edit)));
-        learn_pools(x, &k, &v);
-    }
-    if (load_cases[v.state].ends_fetch)
+    struct fetching_value v =
+        judge(x, edit, &k, &by, value != NULL && value->tail.len == 0 ? value->head : (struct slice){0}, how);
+
+    v.late |= k.rule != NULL && (protect_was_missed_elsewhere(x) ||
+                                 (own && miss.moved != misses_moved(x->worker, herd_name(edit))));
+    if (is_there && v.verdict != VALUE_PURGE) /* the same bytes again prove nothing, and do no harm */
+        v.verdict = edit->brief && (v.verdict != VALUE_STORE || v.late) ? VALUE_PROBATION : VALUE_STORE;
+    bool accepts = v.verdict <= VALUE_PROBATION && (is_there || !v.late);
+
+    if (v.ends_fetch)
         learn(x, edit, &k, &v);
-    action = load_decide(v.state, cached, v.late);
-    accepts = action == VALUE_STORE;
-    if (own || load_cases[v.state].ends_fetch) {
+    if (own || v.ends_fetch) {
         uint32_t took = note_took(x, &k, &v, own ? &miss : NULL);
 
         if (k.rule != NULL && k.rule->fetches > 0)
             places_leave(x->server, by.client, &edit->key, !v.late, x->steady, took);
         if (k.rule != NULL && accepts) {
             edit->announced = true;
-            if (k.rule->early != EARLY_OFF)
+            if (k.rule->early != EARLY_OFF && (value != NULL || v.verdict == VALUE_STORE))
                 refresh_note_fill(x, edit, value, took);
             /* The values of a herd are no changes, or else they would delete each other. */
             if (!is_there && !own)
                 fetching_changed(h->fetching, by.key);
         }
     }
-    if (v.state == LOAD_TOLERATED && by.limited)
-        store_edit_deleted(edit); /* so the value lives only briefly, see groups/age_limits.h */
+    if (accepts && v.verdict == VALUE_PROBATION)
+        put_on_probation(edit, value, &by);
     /* In a pool, a reload of single fields looks like a write, and could undo a real one. */
     if (accepts && how != PROTECT_CONDITIONAL &&
         !(by.partial && k.rule != NULL && (is_shared || v.sample.reread || v.sample.unmatched)) &&
@@ -254,15 +268,14 @@ enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, str
     if (own && !miss.several &&
         (!is_shared || (pools_marks(h->fetching->pools, by.client) & POOLS_MULTIPLEXED)))
         v.spare = 0;
-    if (k.rule != NULL && load_cases[v.state].ends_fetch)
+    if (k.rule != NULL && v.ends_fetch)
         fill_profiles_note_sign(h->fill_profiles, k.prefix, &v, by.now);
     if (accepts)
         return PROTECT_IN_TIME;
-    if (load_cases[v.state].is_old &&
-        (by.lock == OWN_LOCK_EXCLUDES || (by.lock == OWN_LOCK_REREADS && v.spare > 2)))
+    if (v.answers && (by.lock == OWN_LOCK_EXCLUDES || (by.lock == OWN_LOCK_REREADS && v.spare > 2)))
         advice_note(&h->advice, herd_name(edit), (struct advice_cause){.reason = ADVICE_LOCK});
-    refuse(x, edit, action, own);
-    return action == VALUE_REJECT ? PROTECT_LATE : PROTECT_LATE_UNSAID;
+    refuse(x, edit, &v, own);
+    return v.late ? PROTECT_LATE : PROTECT_LATE_UNSAID;
 }
 
 /* The old value is not served for longer than it would have been without the delete. */
@@ -286,13 +299,13 @@ void protect_note_delete(struct exec *x, const struct key *key)
 {
     struct fetching *f = x->server->herd->fetching;
     struct miss own;
-    bool was_fresh = protect_is_atomic(x) && open_misses_get(x->worker, key->hash, places_owner(x), &own) &&
+    bool was_fresh = x->alone && open_misses_get(x->worker, key->hash, places_owner(x), &own) &&
                      !fetching_has_changed(f, key->hash, own.when);
 
     fetching_changed(f, key->hash);
     if (was_fresh) {
         own.cleared = fetching_time(f);
-        own.cleared_at = x->steady;
+        own.cleared_in = known_transaction(x);
         open_misses_put(x->worker, &own);
     }
 }
@@ -318,7 +331,7 @@ void protect_refused(struct exec *x, const struct key *key)
 
     if (f == NULL || !protect_on(x))
         return;
-    fetching_left(f, key->hash, client);
+    fetching_left(f, key->hash, client, true);
     places_leave(x->server, client, key, false, x->steady, 0);
     herd_changed(x->server, key->db, key_slice(key), false);
 }
@@ -411,7 +424,7 @@ uint32_t herd_shape(void *arg, const struct store_edit *before, struct store_val
         return took;
     if (value->herd.fill_ms > 0 && rule->early != EARLY_OFF && comes_from_client(&before->key))
         refresh_plan(before, value);
-    if (value->state == ITEM_LIVE && value->expires.ms != 0 && value->herd.grace_ms == 0 &&
+    if (value->state == ITEM_LIVE && value->expires.ms != 0 && value->herd.grace_ms == 0 && !value->brief &&
         !carries_over(before, value))
         value->herd.grace_ms = rule->grace_ms;
     return took;

@@ -83,26 +83,16 @@ bool miss_is_recent(const struct worker *w, const struct miss *miss)
 
 void miss_add(const struct worker *w, struct miss *at, const struct miss *miss)
 {
-    const struct fetching *f = protect_fetching(&w->exec);
-    struct miss before;
-    bool overtaken;
+    struct miss before = *at;
 
-    if (at->key == 0 || f == NULL || !miss_is_recent(w, at)) {
+    if (at->key == 0 || !miss_is_recent(w, at)) {
         put_single(at, miss);
         return;
     }
-    before = *at;
-    overtaken =
-        before.moved != miss->moved || (miss->here && fetching_has_changed(f, miss->key, before.when));
     *at = *miss;
-    at->old_at = overtaken ? before.at : before.old_at;
-    /* The next value of a single thread must not be refused for the same change again. */
-    if (before.old_at.ms != 0 && is_answered(f, &before))
-        at->old_at = (instant){0};
+    at->old_at = before.moved != miss->moved ? before.at : before.old_at;
     at->streak = before.streak + 1;
-    at->rereads = before.rereads || (before.streak > 0 && !overtaken);
     at->first_at = before.first_at;
-    at->drops = before.drops;
     at->count = before.count + 1;
     at->several = true;
 }
@@ -121,7 +111,6 @@ bool miss_take(const struct worker *w, struct miss *at, struct miss *taken)
 
     *taken = *at;
     at->streak = 0;
-    at->rereads = false;
     at->lapses =
         after(w->steady, (span){since(w->steady, at->first_at).ms * FETCHING_LOST_AFTER + LAPSE_MIN_MS});
     if (--at->count == 0 || !miss_is_recent(w, taken))

@@ -18,19 +18,15 @@ struct miss {
     uint64_t client; /* places_owner() */
     uint64_t when;   /* fetching_time() */
     instant at, first_at;
-    instant old_at; /* the latest miss before the key changed or moved; 0: there is none */
-    /* Many clients fill a hash with MULTI, DEL, HSET, EXEC. This is `when` after such a DEL, and its time. */
-    uint64_t cleared;
-    instant cleared_at;
-    instant lapses; /* if `streak` is 0: until when the value of another thread is expected */
-    uint32_t moved; /* how often the key had moved to another node, as far as this node knew */
-    uint32_t drops; /* the lower half of store_last_drop() at the first miss */
+    instant old_at;      /* the latest miss before the key moved; 0: there is none */
+    uint64_t cleared;    /* `when` after the client's own transaction has deleted the key, */
+    uint64_t cleared_in; /* and this transaction */
+    instant lapses;      /* if `streak` is 0: until when the value of another thread is expected */
+    uint32_t moved;      /* how often the key had moved to another node, as far as this node knew */
     uint32_t count;
     uint32_t streak; /* how many have come since its last value */
     uint8_t db;
-    bool here;    /* it is recorded with its key, so `when` and `drops` count */
     bool several; /* there was more than one */
-    bool rereads; /* two of the streak had no change between them, like those of a lock's holder */
 };
 
 /* Adds a miss to those of its key and client, or puts it into a free place. */

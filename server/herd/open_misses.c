@@ -167,7 +167,7 @@ void open_misses_remove(const struct worker *w, uint64_t key, uint64_t client)
 
 /* ---- the misses of all clients ---- */
 
-bool open_misses_has(const struct worker *w, uint64_t key, bool twice)
+bool open_misses_has(const struct worker *w, uint64_t key)
 {
     struct bucket *b = bucket_of(w, key);
 
@@ -175,7 +175,7 @@ bool open_misses_has(const struct worker *w, uint64_t key, bool twice)
         return false;
     LOCKED(&b->lock);
     for (unsigned i = b->len; i-- > 0;) {
-        if (b->list[i].key == key && (!twice || (b->list[i].rereads && miss_is_recent(w, &b->list[i]))))
+        if (b->list[i].key == key)
             return true;
     }
     return false;

@@ -1,8 +1,8 @@
 /* open_misses.h - the unanswered misses of the keys with a rule that this node serves.
  *
  * They are filed by key, and not by connection. So a fill finds its miss by whichever link it arrives, and
- * the misses can move with their key (moving_loads.h). If there are too many, old ones are replaced. Their
- * values are then judged like those of a pool, by the counts of loads/fetching.h.
+ * the misses can move with their key (moving_loads.h). If there are too many, old ones are replaced. The
+ * fence (loads/fence.h) does not depend on them.
  *
  * Any worker may call these functions, also under the lock of a shard. */
 #ifndef CORRAL_OPEN_MISSES_H
@@ -29,8 +29,8 @@ bool open_misses_get(const struct worker *w, uint64_t key, uint64_t client, stru
 void open_misses_put(const struct worker *w, const struct miss *miss);
 void open_misses_remove(const struct worker *w, uint64_t key, uint64_t client);
 
-/* Returns true if any client has missed the key, or with `twice`, if its miss has `rereads`. */
-bool open_misses_has(const struct worker *w, uint64_t key, bool twice);
+/* Returns true if any client has missed the key. */
+bool open_misses_has(const struct worker *w, uint64_t key);
 /* Removes the misses of all clients, and passes those to `visit` that have not timed out. */
 void open_misses_extract(const struct worker *w, uint64_t key,
                          void (*visit)(void *arg, const struct miss *miss), void *arg);

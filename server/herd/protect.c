@@ -166,7 +166,6 @@ static struct miss miss_of(struct exec *x, const struct key *key)
                          .when = fetching_time(x->server->herd->fetching),
                          .at = x->steady,
                          .moved = misses_moved(x->worker, key_slice(key)),
-                         .drops = (uint32_t)store_last_drop(x->store),
                          .db = key->db};
 }
 
@@ -177,7 +176,6 @@ static void remember(struct exec *x, const struct key *key)
 
     if (x->asked == NULL)
         misses_add(x->worker, x->session, &miss);
-    miss.here = true;
     open_misses_add(x->worker, &miss);
 }
 
@@ -190,7 +188,7 @@ static void note_sent(struct exec *x, const struct key *key, const struct known 
     struct slice name = key_slice(key);
 
     if (k->rule != NULL && x->session->hung_up) /* its connection closes after this reply */
-        fetching_left(h->fetching, by->key, by->client);
+        fetching_left(h->fetching, by->key, by->client, true);
     else if (k->rule != NULL)
         remember(x, key);
     if (answer == FETCH_AGAIN) {
@@ -249,14 +247,11 @@ static bool awaits_lease(const struct exec *x, const struct store_edit *edit, co
 }
 
 /* Notes what a miss of a key with a rule shows about its connection. */
-static void watch_connection(struct exec *x, struct fetching_by *by)
+static void watch_connection(struct exec *x, const struct fetching_by *by)
 {
-    struct miss before;
     bool cut_short = by->waits && by->blocked && exec_outcome(x) == PARK_TIMED_OUT &&
                      since(by->now, by->began).ms < by->max_wait.ms;
 
-    by->reuses = open_misses_get(x->worker, by->key, by->client, &before) &&
-                 before.streak > by->looks_twice && since(by->now, before.at).ms < by->longest.ms;
     pools_mark(x->server->herd->fetching->pools, by->client,
                POOLS_READER | (cut_short || x->session->multiplexes ? POOLS_SHARED | POOLS_MULTIPLEXED : 0));
 }
@@ -293,8 +288,11 @@ static enum protect_verdict judge(struct exec *x, const struct key *key, const s
     by.waiting = waiters_count(x->server->herd->waiters, key->hash, key->db);
     /* If a wait ends in the turn in which it began, the client has only sent a pipeline. */
     by.blocked = !is_able && (by.waits ? is_before(by.began, x->steady) : x->several_keys == NULL);
-    if (opened && (verdict = look(x, key, strings, edit)) != PROTECT_PARKED)
+    if (opened && (verdict = look(x, key, strings, edit)) != PROTECT_PARKED) {
+        if (verdict == PROTECT_MISS && sends)
+            fetching_missed_quietly(f, &by);
         return verdict;
+    }
     if (opened) {
         watch_connection(x, &by);
         leased = awaits_lease(x, edit, &by, &miss.until);
@@ -324,11 +322,13 @@ static enum protect_verdict judge(struct exec *x, const struct key *key, const s
     }
     verdict = PROTECT_MISS;
     if (sends && !takes_place(x, key, k->rule)) {
-        fetching_left(f, by.key, by.client);
+        fetching_left(f, by.key, by.client, false);
         if (old)
             return PROTECT_STALE;
         verdict = turn_away(x, k->rule, edit, may);
         sends = verdict == PROTECT_MISS && !x->session->waiter.turned_away;
+        if (sends)
+            fetching_missed_quietly(f, &by);
     }
     if (opened)
         store_edit_end(edit);
@@ -519,7 +519,7 @@ bool protect_send_ahead(struct exec *x, const struct key *key, const struct know
     if (answer == FETCH_WAIT || answer == FETCH_WAIT_FOR_ITSELF)
         return false;
     if (!is_still_due(x, key) || !takes_place(x, key, k->rule)) {
-        fetching_left(f, by->key, by->client);
+        fetching_left(f, by->key, by->client, false);
         return false;
     }
     note_sent(x, key, k, by, answer, &miss);
@@ -578,8 +578,13 @@ static void load_all(struct exec *x, struct several_keys *several)
             judge(x, key, &k, &edit, false, i == 0 && (all || k.rule != NULL) && may_wait(x, key, &k), true);
         if (verdict == PROTECT_PARKED || x->session->waiter.turned_away)
             return;
-        if (verdict == PROTECT_RETRY && k.rule != NULL)
-            remember(x, key); /* the value came at this moment, but the reply contains a miss already */
+        if (verdict == PROTECT_RETRY) { /* the value came at this moment, but the reply has a miss already */
+            struct fetching_by by = known_fetch(x, key, NULL, &k);
+
+            fetching_missed_quietly(x->server->herd->fetching, &by);
+            if (k.rule != NULL)
+                remember(x, key);
+        }
     }
 }
 

@@ -34,6 +34,9 @@ const char *protect_apply(struct server *server);
 /* Worker 0 calls this regularly, outside of a batch. Frees old rules, and wakes requests that wait for a
  * place if there are free ones. */
 void protect_tick(struct server *server, instant steady);
+/* Call this before the workers start, if clients may be loading keys that they have missed in an earlier
+ * process. */
+void protect_note_restart(struct server *server);
 
 void protect_free(struct server *server);
 
@@ -153,7 +156,7 @@ static inline bool protect_was_missed_elsewhere(const struct exec *x)
 {
     return x->asked != NULL && (x->asked->header.flags & PEER_MISSED);
 }
-/* Returns true if the client may have missed this key, and it has a rule. */
+/* Returns true if the key has a rule, and a client may have missed it. */
 bool protect_has_missed(const struct exec *x, const struct key *key);
 /* Returns true if a delete or a drop may have overtaken a load of this key that the node does not count. */
 bool protect_has_uncounted_slow(const struct exec *x, const struct key *key);

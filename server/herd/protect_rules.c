@@ -215,6 +215,12 @@ void protect_tick(struct server *server, instant steady)
     gate_leave(server->gate, 0);
 }
 
+void protect_note_restart(struct server *server)
+{
+    if (herd_rules_now(server) != NULL && server->herd->fetching != NULL)
+        server->herd->fetching->restarted_until_ms = clock_steady().ms + server->options.lease_max_ms;
+}
+
 void protect_free(struct server *server)
 {
     free_all(server->herd->retired);

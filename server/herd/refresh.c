@@ -86,8 +86,7 @@ bool refresh_runs_slow(struct exec *x, const struct store_edit *edit)
             fetching_has(x->server->herd->fetching, edit->key.hash, places_owner(x)));
 }
 
-/* Returns store_herd.fill_ms for a value with this load time and TTL. */
-static uint32_t planned_ms(uint32_t took_ms, span ttl)
+uint32_t refresh_planned_ms(uint32_t took_ms, span ttl)
 {
     return (uint32_t)min_i64(took_ms > LOAD_MIN_MS ? took_ms : LOAD_MIN_MS, ttl.ms / 2 / REFRESH_LOADS_AHEAD);
 }
@@ -99,7 +98,7 @@ void refresh_plan(const struct store_edit *before, struct store_value *value)
     uint32_t took_ms = value->herd.fill_ms > earlier_ms ? value->herd.fill_ms : earlier_ms;
 
     if (is_before(before->now, value->expires))
-        value->herd.fill_ms = planned_ms(took_ms, since(value->expires, before->now));
+        value->herd.fill_ms = refresh_planned_ms(took_ms, since(value->expires, before->now));
 }
 
 /* ---- values that get their TTL with a second request ---- */
@@ -159,7 +158,7 @@ enum store_status refresh_expire_slow(struct exec *x, struct store_edit *edit, i
         !protect_has_rule(x, herd_name(edit)))
         return status;
     herd = edit->herd;
-    herd.fill_ms = planned_ms(took_ms, since(edit->expires, edit->now));
+    herd.fill_ms = refresh_planned_ms(took_ms, since(edit->expires, edit->now));
     if (herd.fill_ms != edit->herd.fill_ms) /* if there is no memory for this, the value just expires */
         (void)store_edit_mark(edit, edit->state, edit->expires, &herd);
     return STORE_OK;

@@ -65,6 +65,8 @@ void refresh_cancel(void *server, const struct key *key);
 /* Call this for a value that is stored after a miss. `value` is NULL for a hash. */
 void refresh_note_fill(struct exec *x, const struct store_edit *edit, struct store_value *value,
                        uint32_t took_ms);
+/* Returns store_herd.fill_ms for a value with this load time and TTL. */
+uint32_t refresh_planned_ms(uint32_t took_ms, span ttl);
 /* Sets when the refresh of a value begins, from its load time. */
 void refresh_plan(const struct store_edit *before, struct store_value *value);
 

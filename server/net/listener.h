@@ -10,6 +10,8 @@
 bool listeners_open(struct server *server, char *err, size_t err_len);
 /* Returns true if this has failed because another program listens on one of the ports. */
 bool listeners_found_port_taken(void);
+/* Returns true if another process has just had clients on one of the ports. */
+bool listeners_found_predecessor(void);
 /* Returns a socket that listens at this address and port. Returns -1 on failure, with the reason in errno. */
 int listener_socket(const struct bind_address *address, int port, int backlog);
 /* The node will stop soon: accepts all clients that have connected by now. */

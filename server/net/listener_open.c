@@ -120,7 +120,28 @@ static bool is_wildcard(const struct sockaddr_storage *at)
     return IN6_IS_ADDR_UNSPECIFIED(&((const struct sockaddr_in6 *)at)->sin6_addr);
 }
 
-static bool is_port_taken;
+/* After a process has ended, its connections block a plain bind() for a minute. */
+static bool has_lingering_connections(const struct bind_address *a, int port)
+{
+    struct sockaddr_storage at = bind_at_port(a, port);
+    int fd = socket(at.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    bool has_some;
+
+    if (fd < 0)
+        return false;
+    if (at.ss_family == AF_INET6)
+        set(fd, IPPROTO_IPV6, IPV6_V6ONLY, 1);
+    has_some = bind(fd, (const struct sockaddr *)&at, a->len) != 0 && errno == EADDRINUSE;
+    close(fd);
+    return has_some;
+}
+
+static bool is_port_taken, has_predecessor;
+
+bool listeners_found_predecessor(void)
+{
+    return has_predecessor;
+}
 
 bool listeners_found_port_taken(void)
 {
@@ -138,6 +159,7 @@ static enum opened open_tcp(struct server *server, const struct bind_address *a,
 
     if (door->port == 0)
         return OPENED;
+    has_predecessor |= has_lingering_connections(a, door->port);
     if ((fd = listener_socket(a, door->port, o->tcp_backlog)) < 0) {
         why = errno;
         is_port_taken = why == EADDRINUSE;

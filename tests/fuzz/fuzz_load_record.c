@@ -8,8 +8,13 @@ static const struct load_moment moment = {{INT64_C(1) << 40}, 7}, elsewhere = {{
 static void use_row(struct row *row)
 {
     static struct fetching *fetching;
-    struct fetching_by by = {
-        .key = 1, .client = 2, .now = moment.now, .copies = true, .lost_after = {1000}, .dropped = 7};
+    struct fetching_by by = {.key = 1,
+                             .client = 2,
+                             .now = moment.now,
+                             .copies = true,
+                             .lost_after = {1000},
+                             .longest = {10000},
+                             .dropped = 7};
     struct fetching_miss miss;
 
     HOLDS(fetching != NULL || (fetching = fetching_new()) != NULL);

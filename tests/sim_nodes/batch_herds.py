@@ -1,5 +1,5 @@
 """batch_herds.py - a part of the clients `herds`: readers that wrap their requests in different forms, so that the key
-moves to the joint node and back during its loads. It has a rule, or a tag. Rule (2) of herd_history.py applies."""
+moves to the joint node and back during its loads. It has a rule, or a tag. Rule (5) of page_history.py applies."""
 import random
 
 import batch_forms
@@ -8,6 +8,7 @@ from herd_history import FILL, QUERY, old_versions
 from history import DEL, GET, OK
 from job_history import is_upset
 from machine import sleep
+from page_history import stale_reads
 
 DB = 9       # so that no other clients notice the drops
 READERS = 6
@@ -54,9 +55,11 @@ class BatchHerd:
         self.operations.append(call(DEL, self.key, words)._replace(value=self.version))
 
     def wrong(self, faults):
-        """The exceptions are those of docs/GUARANTEES.md. The scenario late_fill_at_new_holder checks a crash."""
+        """Without a rule, a value is refused only if the node has a record of its miss."""
+        if self.has_rule:
+            return stale_reads(self.operations, faults)
         if is_upset(faults, min(o.begin for o in self.operations), max(o.end for o in self.operations)):
             return []
-        if not self.has_rule and any(o.kind in (QUERY, FILL) and o.end - o.begin >= HELD for o in self.operations):
+        if any(o.kind in (QUERY, FILL) and o.end - o.begin >= HELD for o in self.operations):
             return []
         return old_versions(self.operations)

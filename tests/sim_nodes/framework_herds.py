@@ -1,10 +1,11 @@
 """framework_herds.py - a part of the clients `herds`: readers and writers that behave like real frameworks. Their keys have a
-rule. Rules (2) and (5) of herd_history.py apply."""
+rule. Rule (5) of herd_history.py applies, and so does (5) of page_history.py."""
 import pages
-from herd_history import FILL, QUERY, old_versions, uncorrected
+from herd_history import FILL, QUERY, uncorrected
 from history import DEL, GET, OK
 from job_history import is_upset
 from machine import sleep
+from page_history import stale_reads
 
 BEHAVIOURS = ["late commits", "own locks", "idle readers"]
 READERS = 8
@@ -67,5 +68,5 @@ class FrameworkHerd:
     def wrong(self, faults, disturbances):
         span = min(o.begin for o in self.operations), max(o.end for o in self.operations)
         if self.behaviour != "late commits":
-            return [] if is_upset(faults, *span) else old_versions(self.operations)
+            return stale_reads(self.operations, faults)
         return [] if is_upset(faults + disturbances, *span) else uncorrected(self.operations)

@@ -1,5 +1,5 @@
-"""page_history.py - checks a key with a plain rule that clients read steadily. herd_history.py explains the operations,
-and its rule (2) applies, too. OTHER is a read of an unrelated key over a shared connection.
+"""page_history.py - checks a key with a plain rule that clients read steadily. herd_history.py explains the operations.
+OTHER is a read of an unrelated key over a shared connection.
 
 If no fault, move or eviction disturbs the key:
 (1) A herd ends. For a new key, no query begins after the first fill. After a DEL, Corral may refuse fills that it cannot
@@ -9,19 +9,18 @@ If no fault, move or eviction disturbs the key:
 (3) An unrelated read does not wait for a load.
 (4) With `deletes soft`, a DEL causes one query, and the other readers do not wait. After the fill, they get the new version.
 
-Even during faults, `deletes soft` serves an old version for at most SOFT seconds.
-
-Two exceptions of docs/GUARANTEES.md limit rule (2) of herd_history.py:
-* Corral learns from waiting reads that threads share a connection, and reads in pipelines, transactions and scripts
-  may never wait. With such connections, a stale value may stay until the next one is stored.
-* A fault may destroy the only record of a miss in a transaction or script."""
+Whatever happens:
+(5) No read returns a version that an acknowledged DEL has replaced, except on probation: after a fault, or after an
+    unusually slow load of a hot key. Then it is gone LEASE_MAX after its last fill. `deletes soft` adds SOFT seconds."""
 import math
 
-from herd_history import FILL, QUERY
-from history import DEL, GET, OK, Violation
+from herd_history import FILL, QUERY, old_versions
+from history import DEL, GET, Violation
+from job_history import is_upset
 
 OTHER = "OTHER"
 LEASE_MAX = 10  # seconds
+HOT = 8         # misses
 SOFT = 10       # seconds
 HELD_UP = 0.2   # seconds; a simulated thread may lose its CPU for 30 ms, several times in a row
 
@@ -56,11 +55,18 @@ def not_soft(page):
             [Violation(o.key, "an old value outlived its reload", [o]) for o in reads if o.begin > filled and o.value == 1])
 
 
-def without_early_reads(page):
-    """Leaves out the reads before the end of the last fill, or all of them if a load has stored nothing."""
-    ends = [o.end for o in page if o.kind == FILL and o.outcome == OK]
-    settled = max(ends, default=0) if len(ends) == sum(o.kind == QUERY for o in page) else math.inf
-    return [o for o in page if o.kind != GET or o.begin >= settled]
+def follows(faults, page):
+    """A node lacks records until LEASE_MAX after a fault."""
+    return is_upset(faults, min(o.begin for o in page) - LEASE_MAX, max(o.end for o in page if o.kind != GET))
+
+
+def stale_reads(page, faults, has_slow_load=False, grace=0):
+    if not any(o.kind == DEL for o in page):
+        return []
+    if follows(faults, page) or has_slow_load and sum(o.kind == QUERY for o in page) >= HOT:
+        ends = {o.value: o.end + LEASE_MAX + grace for o in sorted(page, key=lambda o: o.end) if o.kind == FILL}
+        page = [o for o in page if o.kind != GET or o.begin > ends.get(o.value, 0)]
+    return old_versions(page, grace)
 
 
 def held_up(page):

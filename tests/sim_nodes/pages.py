@@ -4,11 +4,11 @@ import random
 
 import batch_forms
 from dialects import read_resp, resp
-from herd_history import FILL, QUERY, old_versions
+from herd_history import FILL, QUERY
 from history import DEL, GET, OK, UNKNOWN, Operation
 from job_history import is_upset
 from machine import Event, now, sleep
-from page_history import LEASE_MAX, OTHER, SOFT, costly_reload, endless, held_up, not_soft, without_early_reads
+from page_history import LEASE_MAX, OTHER, SOFT, costly_reload, endless, follows, held_up, not_soft, stale_reads
 
 QUICK, SLOW = 0.06, [0.3, 1.2]  # seconds that a query takes
 APART = 0.025                   # seconds between two readers
@@ -108,7 +108,7 @@ class Page:
         kind = "fixed" if "fixed addresses" in workload.features else "page"
         self.key = "%s:%d" % ("soft" if self.is_soft else kind, number)
         self.ttl = max(1.5, 5 * load) if cause == "expiry" else 600
-        self.version, self.operations, self.missed_at = 1, [], now()
+        self.version, self.operations, self.missed_at, self.has_slow_load = 1, [], now(), False
         self.form, self.menu, self.index = form_of(workload.plan.seed), "menu:%d" % number, "index:%d" % number
 
     def get(self, call):
@@ -137,6 +137,7 @@ class Page:
             value = value_of(version, "timestamps" in self.workload.features)
             if now() - o.begin < LEASE_MAX / 2:  # the application's own timeout
                 self.operations.append(self.store(call, value)._replace(value=version))
+                self.has_slow_load |= now() - o.end > max(0.25, 1.25 * self.load)
 
     def read_other(self, call):
         self.operations.append(call(OTHER, self.key, ["EXISTS", "unrelated"]))
@@ -167,12 +168,14 @@ class Page:
         for thread in w.threads[first:]:
             thread.join()
         self.read(writer)
-        if self.is_soft:
+        if self.is_soft or self.cause == "deletes":
             w.run(self.read_later)
 
     def read_later(self):
-        if not self.workload.over.wait(SOFT):
-            self.read(call := self.workload.caller())
+        if not self.workload.over.wait(max(SOFT, LEASE_MAX) + 0.1):
+            o = self.get(call := self.workload.caller())
+            if o.outcome == OK and o.value is not None:
+                self.operations.append(o._replace(value=version_of(o.value)))
             call.close()
 
     def needless_work(self):
@@ -185,18 +188,12 @@ class Page:
     def overlaps(self, times):
         return is_upset(times, min(o.begin for o in self.operations), max(o.end for o in self.operations))
 
-    def stale_reads(self):
-        if self.form in batch_forms.ATOMIC and self.overlaps(self.workload.weather.faulty):
-            return []
-        may_hide_threads = self.shape != "threads" and self.form in ("pipeline", *batch_forms.ATOMIC)
-        page = without_early_reads(self.operations) if may_hide_threads else self.operations
-        return old_versions(page, SOFT if self.is_soft else 0)
-
     def wrong(self, disturbances):
-        page, found = self.operations, self.stale_reads()
+        page, faults = self.operations, self.workload.weather.faulty
+        found = stale_reads(page, faults, self.has_slow_load, SOFT if self.is_soft else 0)
         if not self.overlaps(disturbances):
             found += held_up(page)
-            if all(o.outcome == OK for o in page) and not self.workload.plan.may_evict(self.key):
+            if all(o.outcome == OK for o in page) and not self.workload.plan.may_evict(self.key) and not follows(faults, page):
                 found += self.needless_work()
         name = "%s (%s, %s, %s, queries of %g s)" % (self.key, self.form, self.shape, self.cause, self.load)
         return [v._replace(key=name) for v in found]

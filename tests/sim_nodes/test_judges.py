@@ -267,10 +267,13 @@ class Pages(Judge):
         self.finds("an old value outlived its reload", page_history.not_soft([*page, op(GET, 6, 1, length=0)]))
         self.finds("a late fill was kept", herd_history.old_versions([*page, op(GET, 13, 1)], 10))
 
-    def test_no_stale_value_outlives_the_last_fill(self):
-        page = [op(QUERY, 0, 1), op(DEL, 2, 2), op(QUERY, 4, 2), op(FILL, 6, 1), op(FILL, 10, 2)]
-        for begin, why in (8, None), (12, "a late fill was kept"):
-            self.finds(why, herd_history.old_versions(page_history.without_early_reads([*page, op(GET, begin, 1)])))
+    def test_only_probation_admits_a_stale_value(self):
+        page = [op(QUERY, 0, 1), op(DEL, 2, 2), op(QUERY, 4, 2), op(FILL, 6, 1)]
+        hot, why = [*page, *[op(QUERY, 4, 2)] * 6], "a late fill was kept"
+        for story, faults, is_slow, early in (page, [], True, why), (hot, [], False, why), (hot, [], True, None), \
+                (page, [(3, 4)], False, None):
+            self.finds(early, page_history.stale_reads([*story, op(GET, 8, 1)], faults, is_slow))
+            self.finds(why, page_history.stale_reads([*story, op(GET, 18, 1)], faults, is_slow))
 
     def test_unrelated_reads_do_not_wait(self):
         self.finds("an unrelated read was held up", page_history.held_up([op(page_history.OTHER, 0)]))

@@ -217,7 +217,8 @@ stat()
 }
 
 @test "gat and get of two keys change and count nothing while they wait for the second key" {
-    start_node --herd-protect 'page:* park 600000 lease 600000' --lease-max-ms 600000
+    start_node --lease-max-ms 600000
+    cli CONFIG SET herd-protect 'page:* park 600000 lease 600000' # a node that starts with it may shorten the first TTLs
     cli SET page:a A EX 1000
     memcache 'stats detail on'
     load_begins
@@ -437,4 +438,21 @@ learned_lease()
     lease=$(learned_lease)
     echo "lease of $lease ms"
     [ "$lease" -ge 150 ]
+}
+
+@test "after a crash, a value that an earlier process may have asked for lives for at most lease-max-ms" {
+    start_node --herd-protect 'page:*' --lease-max-ms 600000
+    exec 8<>"/dev/tcp/127.0.0.1/$PORT"
+    printf 'GET page:1\r\n' >&8
+    read -r -t 60 -u 8
+    cli DEL page:1
+    kill -KILL "$PID"
+    wait "$PID" || true
+    start_node --herd-protect 'page:*' --lease-max-ms 600000 8>&-
+    exec 8>&-
+    cli GET page:1
+    cli MSET page:1 old session:1 mine
+    [ "$(cli TTL page:1)" -gt 0 ]
+    [ "$(cli TTL page:1)" -le 600 ]
+    is -1 cli TTL session:1
 }

@@ -85,7 +85,7 @@ values_around_drops() # REDIS-PORT MEMCACHED-PORT
 {
     local name
 
-    for name in loaded_after_drop loaded_by_script old_value_comes_last old_value_of_shared_connection; do
+    for name in old_value_comes_last old_value_of_shared_connection stored_twice_after_drop; do
         scene "$name" "$@"
     done
 }
@@ -93,7 +93,8 @@ values_around_drops() # REDIS-PORT MEMCACHED-PORT
 @test "a value that was loaded after a drop stays, and an older one does not" {
     start_node
     values_around_drops "$PORT" "$MC_PORT"
-    scene stored_twice_after_drop "$PORT"
+    scene loaded_after_drop "$PORT" "$MC_PORT"
+    scene loaded_by_script "$PORT"
     stop_all
     start_node --herd-protect '* park 0'
     values_around_drops "$PORT" "$MC_PORT"
@@ -102,10 +103,11 @@ values_around_drops() # REDIS-PORT MEMCACHED-PORT
 @test "a value that was loaded after a drop stays, also through another node" {
     start_cluster 3
     values_around_drops "${PORTS[0]}" "${MC_PORTS[0]}"
-    scene stored_twice_after_drop "${PORTS[0]}"
+    scene loaded_after_drop "${PORTS[0]}" "${MC_PORTS[0]}"
+    scene loaded_by_script "${PORTS[0]}"
 }
 
-@test "with a rule, a value that was loaded after a drop stays, also through another node" {
+@test "with a rule, no value that was loaded before a drop stays, also through another node" {
     start_cluster 3 --herd-protect '* park 0'
     values_around_drops "${PORTS[1]}" "${MC_PORTS[1]}"
 }

@@ -116,10 +116,8 @@ hears()
     say 5 'HGETALL page:2'
     hears 5 '*0'
     cli DEL page:2
-    say 6 'HGETALL page:2'
-    hears 6 '*0'
-    say 6 'HSET page:2 a 1 b 2'
-    hears 6 :2
+    say 6 'HINCRBY page:2 a 1' 'HINCRBY page:2 b 2'
+    hears 6 :1 :2
     say 5 'HMSET page:2 b 2'
     hears 5 +OK
     is 2 cli HLEN page:2

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "server/base/check.h"
 #include "server/base/lock.h"
 #include "server/base/pages.h"
 #include "server/base/prefetch.h"
@@ -22,8 +23,10 @@ enum {
      * hit-for-miss. This lasts until a value comes, or until the key has had no miss for a while. */
     UNFILLED_SURE = 3,
     UNFILLED_MS = 10000,
-    ALONE_MS = 200, /* if no other reader comes in this time, there is no stampede to prevent */
+    UNPROVEN_MS = 60000, /* after so long without a miss, a key is no longer hot */
+    ALONE_MS = 200,      /* if no other reader comes in this time, there is no stampede to prevent */
     SECOND_MIN_MS = 250,
+    OLD_UNKNOWN_MS = 400, /* so long readers wait for an overtaken load whose usual time is unknown */
 };
 
 struct set {
@@ -166,43 +169,35 @@ static bool end_if_quiet(struct fetching *f, struct row *r)
     struct set *set = set_of(f, r->key);
     unsigned way = (unsigned)(r - set->rows);
 
-    if (row_fetches(r) > 0 || r->stale.may_be_write)
+    if (r->stale.fence.open > 0 || r->stale.may_be_write)
         return false;
-    if (r->misses && r->wasted_wait)
-        r->slow_ms = NO_VALUE_MS;
-    if (r->slow_ms > 0 || r->unfilled > 0 || (r->misses && r->counted > 0))
+    if (r->slow_ms > 0 || r->unfilled > 0 || r->unproven > 0 ||
+        (r->misses && (r->counted > 0 || r->wasted_wait)))
         set->remembered |= 1u << way;
     set_tag(f, r->key, way, 0);
     return true;
 }
 
-/* Call this before the oldest fetches of a row are removed although their values have not come. `missed` is
- * the time of the last of them. */
-static void leave_to_forgotten(struct fetching *f, const struct row *r, instant missed, instant now)
+/* Call this before a row is replaced. */
+static void leave_to_forgotten(struct fetching *f, const struct row *r, instant now)
 {
-    struct forgotten_load load = {.until = forgotten_deadline(f->forgotten, missed),
-                                  .drops = r->sent[0].drops,
-                                  .is_deleted = (r->stale.old > 0 && r->stale.copies) ||
-                                                (r->copies && r->stale.flushes != flushes_of(f))};
+    const struct stale_guard *g = &r->stale;
+    struct forgotten_load load = {.until = forgotten_deadline(f->forgotten, g->fence.missed),
+                                  .drops = g->dropped,
+                                  .is_deleted = g->fence.old > 0 || g->deleted_in != 0 ||
+                                                (r->copies && g->flushes != flushes_of(f))};
 
-    fetching_forget(f, r->key, load, r->copies, now);
+    if (g->fence.open > 0)
+        fetching_forget(f, r->key, load, r->copies, now);
 }
 
-/* Readers stop waiting for a fetch after by->lost_after. It still counts while its value may come. */
-static void forget_lost(struct fetching *f, struct row *r, const struct fetching_by *by)
+/* Readers stop waiting for a fetch after by->lost_after. The fence still counts it. */
+static void forget_lost(struct row *r, const struct fetching_by *by)
 {
     int64_t idle_ms = since(by->now, r->last_miss).ms, horizon_ms = stale_horizon(r, by).ms;
 
-    while (r->len > 0 && (idle_ms >= horizon_ms || row_age(r->sent[0].ms, by->now) >= horizon_ms)) {
-        int64_t age_ms = row_age(r->sent[0].ms, by->now);
-
-        if (!r->copies || r->reloads) /* the load may only be slow, and nothing else may show its miss */
-            leave_to_forgotten(f, r, after(by->now, (span){-MAX(age_ms, idle_ms)}), by->now);
-        /* In a pool, it could now undo a write unnoticed, so all values without a miss are refused. */
-        if (r->copies && r->reloads && (r->pooled || pools_marks(f->pools, by->client) != 0))
-            forgotten_deleted(f->forgotten, r->key, by->now);
+    while (r->len > 0 && (idle_ms >= horizon_ms || row_age(r->sent[0].ms, by->now) >= horizon_ms))
         remove_at(r, 0);
-    }
     if (r->len == 0)
         r->more = 0; /* the other fetches are older */
     for (unsigned i = 0; i < r->len && row_age(r->sent[i].ms, by->now) >= by->lost_after.ms; i++)
@@ -222,7 +217,7 @@ static struct row *find(struct fetching *f, const struct fetching_by *by)
     if (r == NULL)
         return NULL;
     CHECK(r->len <= ROW_SENT && (r->len > 0 || r->more == 0));
-    forget_lost(f, r, by);
+    forget_lost(r, by);
     stale_catch_up(r, by, flushes_of(f));
     return end_if_quiet(f, r) ? NULL : r;
 }
@@ -244,9 +239,9 @@ static unsigned choose_way(struct fetching *f, const struct fetching_by *by)
     }
     for (unsigned i = 0; i < FETCHING_WAYS; i++) {
         const struct row *r = &set->rows[i];
-        uint32_t age = r->len > 0 ? row_age(r->sent[r->len - 1].ms, by->now) : UINT32_MAX;
+        uint32_t age = r->stale.fence.open > 0 ? row_age((uint32_t)r->last_miss.ms, by->now) : UINT32_MAX;
 
-        if (r->copies || r->stale.copies)
+        if (r->copies || r->stale.fence.old > 0)
             age /= COPIES_STAY;
         if (age > oldest) {
             best = i;
@@ -276,33 +271,55 @@ static void set_name(struct name *name, const struct fetching_by *by)
     name->is_known = true;
 }
 
+/* Forgets the last load of the key, except for how it has ended. */
+static void begin_load(struct row *r, instant now)
+{
+    int64_t idle_ms = since(now, r->last_miss).ms;
+    uint16_t slow_ms = r->misses && r->wasted_wait ? NO_VALUE_MS : r->slow_ms;
+    bool unanswered = r->misses && r->counted > 0;
+    unsigned unfilled = idle_ms < UNFILLED_MS ? r->unfilled : 0;
+
+    memset(&r->last_miss, 0, offsetof(struct row, sent) - offsetof(struct row, last_miss));
+    r->unproven = idle_ms < UNPROVEN_MS ? r->unproven : 0;
+    r->slow_ms = slow_ms;
+    r->unfilled = unfilled & 3;
+    r->counted = unanswered ? FETCHING_COUNTED : 0;
+}
+
 /* Returns a new row for the key. */
 static struct row *make(struct fetching *f, const struct fetching_by *by)
 {
     struct set *set = set_of(f, by->key);
     unsigned way = choose_way(f, by);
     struct row *r = &set->rows[way];
-    bool known = (set->remembered >> way & 1) && r->key == by->key;
-    uint16_t slow_ms = known ? r->slow_ms : 0;
-    bool unanswered = known && r->misses;
-    unsigned unfilled = known && since(by->now, r->last_miss).ms < UNFILLED_MS ? r->unfilled : 0;
 
-    if (tag_at(f, by->key, way) != 0 && r->len > 0)
-        leave_to_forgotten(f, r, r->last_miss, by->now);
+    if (tag_at(f, by->key, way) != 0)
+        leave_to_forgotten(f, r, by->now);
     if (by->name.data != NULL)
         set_name(&f->rows->names[by->key % FETCHING_SETS][way], by);
-    memset(r, 0, offsetof(struct row, sent)); /* most loads need no further cache line */
+    if ((set->remembered >> way & 1) && r->key == by->key)
+        begin_load(r, by->now);
+    else
+        memset(&r->unproven, 0, offsetof(struct row, sent) - offsetof(struct row, unproven));
     r->key = by->key;
-    r->stale.flushes = flushes_of(f);
-    r->slow_ms = slow_ms;
-    r->unfilled = unfilled & 3;
-    r->counted = unanswered ? FETCHING_COUNTED : 0;
+    r->stale = (struct stale_guard){.flushes = flushes_of(f)};
     set->remembered &= ~(1u << way);
     set_tag(f, by->key, way, fetching_tag(by->key));
     return r;
 }
 
 /* ---- a client misses the key ---- */
+
+static struct row *find_or_make(struct fetching *f, const struct fetching_by *by)
+{
+    struct row *r = find(f, by);
+
+    if (r == NULL)
+        return make(f, by);
+    if (row_fetches(r) == 0)
+        begin_load(r, by->now);
+    return r;
+}
 
 /* Counts a fetch. Only the first client and the latest ones are kept. */
 static void append(struct row *r, const struct fetching_by *by)
@@ -357,7 +374,7 @@ static bool asks_again(struct row *r, const struct fetching_by *by)
     bool retries = by->refreshes && r->round > 0 && r->again == 0;
     int own = by->looks_twice || retries ? row_find_sent(r, by->client) : -1;
 
-    if (own < 0 || !r->misses || r->again == AGAIN_MAX || r->stale.old > 0 ||
+    if (own < 0 || !r->misses || r->again == AGAIN_MAX || r->stale.likely.old > 0 ||
         r->sent[own].drops != (uint32_t)by->drops)
         return false;
     r->again++;
@@ -386,25 +403,15 @@ static bool is_worth_waiting(const struct row *r, const struct fetching_by *by)
 static bool awaits_old(const struct row *r, const struct fetching_by *by, instant *until)
 {
     const struct stale_guard *g = &r->stale;
-    uint32_t from_ms =
-        r->answered ? g->old_ms : g->deleted_ms; /* after one value, the others may never come */
-    int64_t left_ms =
-        by->takes_old ? by->late.ms - row_age(g->old_ms, by->now) : by->brief.ms - row_age(from_ms, by->now);
+    int64_t age_ms = since(by->now, g->likely.old_missed).ms;
+    int64_t wait_ms = MAX(by->brief.ms, by->took.ms == 0 ? MIN(by->late.ms, OLD_UNKNOWN_MS) : 0);
+    /* After one value, the others may never come. */
+    int64_t left_ms = by->takes_old ? by->late.ms - age_ms
+                                    : wait_ms - (r->answered ? age_ms : row_age(g->deleted_ms, by->now));
 
     *until = after(by->now, (span){left_ms});
-    return g->old > 0 && !g->mixed && g->copies && left_ms > 0 && r->len > 0 &&
-           row_age(g->old_ms, by->now) < by->lost_after.ms && is_worth_waiting(r, by);
-}
-
-/* The next value would be refused, so it is useless to wait for it. But if no reader is sent for a moment,
- * the key becomes quiet, and the value after that is stored. */
-static bool awaits_quiet(const struct row *r, const struct fetching_by *by, instant *until)
-{
-    int64_t left_ms = by->takes_old ? by->late.ms - since(by->now, r->last_miss).ms
-                                    : by->brief.ms - row_age(r->stale.drain_ms, by->now);
-
-    *until = after(by->now, (span){left_ms});
-    return left_ms > 0 && (by->takes_old || fetching_fits(r->stale.took_ms * (int64_t)2, by->max_wait.ms));
+    return g->likely.old > 0 && g->fence.old > 0 && !g->mixed && left_ms > 0 && r->len > 0 &&
+           age_ms < by->lost_after.ms && is_worth_waiting(r, by);
 }
 
 /* Returns how many clients may be sent in this round. */
@@ -455,8 +462,6 @@ static bool waits_for_itself(struct row *r, const struct fetching_by *by, instan
 static bool must_wait(struct fetching *f, struct row *r, const struct fetching_by *by, bool own,
                       instant *until)
 {
-    if (r->stale.refuses && r->len > 0)
-        return awaits_quiet(r, by, until);
     if (!(own && by->looks_twice) && awaits_old(r, by, until))
         return true;
     if (!r->misses || !is_worth_waiting(r, by) || !are_enough(r, by, until) ||
@@ -479,21 +484,21 @@ static bool is_answered_behind_lock(const struct fetching *f, const struct row *
  * reader has come. */
 static bool has_waited_alone(const struct row *r, const struct fetching_by *by)
 {
-    return by->waiting == 1 && row_fetches(r) == 2 && r->stale.old == 0 && (r->round > 0 || r->wasted_wait) &&
-           (uint16_t)(by->now.ms - r->pool.joined_ms) >= ALONE_MS;
+    return by->waiting == 1 && row_fetches(r) == 2 && r->stale.likely.old == 0 &&
+           (r->round > 0 || r->wasted_wait) && (uint16_t)(by->now.ms - r->pool.joined_ms) >= ALONE_MS;
 }
 
 enum fetching_answer fetching_missed(struct fetching *f, const struct fetching_by *by, bool may_wait,
                                      struct fetching_miss *miss)
 {
     LOCKED(&set_of(f, by->key)->lock);
-    struct row *r = find(f, by);
+    struct row *r = find_or_make(f, by);
     int64_t waited = since(by->now, by->began).ms;
     bool own, is_free, was_small;
 
     miss->counts = miss->repeats = miss->wasted_wait = false;
-    if (r == NULL) {
-        add(make(f, by), by, miss);
+    if (row_fetches(r) == 0) {
+        add(r, by, miss);
         return FETCH_SENT;
     }
     if (is_answered_behind_lock(f, r, by)) {
@@ -548,10 +553,9 @@ bool fetching_missed_first(struct fetching *f, const struct fetching_by *by, boo
 void fetching_missed_quietly(struct fetching *f, const struct fetching_by *by)
 {
     LOCKED(&set_of(f, by->key)->lock);
-    struct row *r = find(f, by);
+    struct row *r = find_or_make(f, by);
 
-    if (r == NULL) {
-        r = make(f, by);
+    if (row_fetches(r) == 0) {
         r->missed_ms = (uint32_t)by->now.ms;
         r->values = VALUES_MAX; /* so they are not reported as a herd */
     }
@@ -561,16 +565,13 @@ void fetching_missed_quietly(struct fetching *f, const struct fetching_by *by)
 void fetching_reload(struct fetching *f, const struct fetching_by *by)
 {
     LOCKED(&set_of(f, by->key)->lock);
-    struct row *r = find(f, by);
-    bool unmatched;
+    struct row *r = find_or_make(f, by);
+    bool may_be_write = r->stale.may_be_write;
 
-    if (r == NULL)
-        r = make(f, by);
     if (row_fetches(r) == 0)
         r->missed_ms = r->came_ms = (uint32_t)by->now.ms;
-    unmatched = r->stale.unmatched;
     append(r, by);
-    r->stale.unmatched = unmatched; /* if the first value came from a pool, this one may, too */
+    r->stale.may_be_write = may_be_write;
     r->answered = !r->misses;
     r->reloads = true;
     if (r->stale.took_ms == 0) /* like any later value of a stampede, it is expected for a few load times */
@@ -585,7 +586,9 @@ bool fetching_is_only_reloaded(struct fetching *f, uint64_t key)
     return r != NULL && r->answered && r->refreshes && row_fetches(r) == 1;
 }
 
-static bool leave(struct fetching *f, uint64_t key, uint64_t client, bool disconnects)
+/* The fence goes on counting a miss that its client has got, because the value may take another connection.
+ */
+static bool leave(struct fetching *f, uint64_t key, uint64_t client, bool disconnects, bool has_miss)
 {
     LOCKED(&set_of(f, key)->lock);
     struct row *r = row_of(f, key);
@@ -600,22 +603,24 @@ static bool leave(struct fetching *f, uint64_t key, uint64_t client, bool discon
     if (disconnects && r->misses && !r->refreshes && row_fetches(r) == 1 && r->unfilled < UNFILLED_SURE)
         r->unfilled++;
     end_fetch(r, (unsigned)own, false);
-    r->stale.old = (uint16_t)(r->stale.old - (r->stale.old > 0 && !r->stale.mixed));
+    fence_answered(&r->stale.fence, !has_miss);
+    fence_answered(&r->stale.likely, !has_miss);
+    r->refreshes &= has_miss || row_fetches(r) > 0;
     r->wasted_wait &= row_fetches(r) > 0; /* this says nothing about the next load */
     end_if_quiet(f, r);
     return true;
 }
 
-void fetching_left(struct fetching *f, uint64_t key, uint64_t client)
+void fetching_left(struct fetching *f, uint64_t key, uint64_t client, bool has_miss)
 {
-    (void)leave(f, key, client, false);
+    (void)leave(f, key, client, false, has_miss);
 }
 
 bool fetching_disconnected(struct fetching *f, uint64_t key, uint64_t client)
 {
     bool was_loading = false;
 
-    while (leave(f, key, client, true))
+    while (leave(f, key, client, true, true))
         was_loading = true;
     return was_loading;
 }
@@ -644,8 +649,6 @@ bool fetching_is_loaded(struct fetching *f, const struct fetching_by *by)
 
     if (r == NULL || r->len == 0)
         return false;
-    if (r->stale.refuses)
-        return awaits_quiet(r, by, &until);
     if (awaits_old(r, by, &until))
         return true;
     return r->misses && r->sent_now >= allowed(r, by) && is_worth_waiting(r, by) &&
@@ -658,8 +661,7 @@ bool fetching_may_be_old(struct fetching *f, const struct fetching_by *by)
     LOCKED(&set_of(f, by->key)->lock);
     const struct row *r = find(f, by);
 
-    return r != NULL && r->len > 0 &&
-           ((r->stale.old > 0 && r->stale.copies) || r->sent[0].drops != (uint32_t)by->drops);
+    return r != NULL && (r->stale.fence.old > 0 || r->stale.dropped != (uint32_t)by->drops);
 }
 
 /* ---- a value comes ---- */
@@ -688,14 +690,13 @@ static void measure(struct row *r, const struct fetching_by *by, bool twice, str
         if (was_stuck)
             s->took.ms /= 2; /* or else the next herd would block its pool for twice as long */
         s->includes_wait = was_stuck || pools_has_queued(&r->pool, by) || (twice && r->asked_again);
-        /* The value of a mixed key may answer a much earlier miss. */
-        s->first = !(r->stale.mixed && r->stale.copies);
+        s->first = !(r->stale.mixed && v->is_old); /* or else it may answer a much earlier miss */
         s->measures = s->first && !is_exception;
         s->gains = by->waiting > 0 && (!r->wasted_wait || (crowd && !s->includes_wait));
         is_exception = (is_exception || r->wasted_wait) && !s->includes_wait && s->took.ms > by->brief.ms;
         r->slow_ms = !is_exception ? 0 : s->took.ms < NO_VALUE_MS ? (uint16_t)s->took.ms : NO_VALUE_MS;
     }
-    if (load_cases[v->state].is_old || (uint32_t)by->now.ms - r->came_ms <= by->late.ms)
+    if (v->is_old || (uint32_t)by->now.ms - r->came_ms <= by->late.ms)
         s->answers = answers < r->owed ? answers : r->owed;
     r->owed = (r->owed - s->answers) & 7;
     s->teaches = r->teaches || s->answers > 0 || r->wasted_wait || r->asked_again || s->gains;
@@ -707,11 +708,12 @@ static void measure(struct row *r, const struct fetching_by *by, bool twice, str
 
 /* Returns true if the value may be a stale one whose client is forgotten. Then it is no sign of a pool. */
 static bool may_be_forgotten(const struct fetching *f, const struct row *r, const struct fetching_by *by,
-                             enum load_state state)
+                             enum stale_verdict verdict)
 {
     struct forgotten_load load = forgotten_find(f->forgotten, by->key, false, by->now);
 
-    return (state == LOAD_STALE && row_age(r->sent[0].ms, by->now) >= by->lost_after.ms) ||
+    return (verdict == VALUE_DELETE && (r->stale.fence.open >= row_fetches(r) ||
+                                        row_age(r->sent[0].ms, by->now) >= by->lost_after.ms)) ||
            (load.until.ms != 0 && (load.is_deleted || fetching_was_dropped(by, load.drops)));
 }
 
@@ -729,10 +731,9 @@ static enum lock_sign sign_of(const struct fetching *f, const struct row *r, con
     if (!is_shared && by->missed_twice && !v->late && v->spare > 0 && !r->refreshes && !by->replaces)
         return SIGN_REREAD;
     /* By Little's law, this product would be about one load time if all these fetches were running. */
-    if (load_cases[v->state].is_old && v->spare > 2 &&
-        (int64_t)v->spare * row_age(r->came_ms, by->now) > v->slowest.ms * 3 / 2)
+    if (v->is_old && v->spare > 2 && (int64_t)v->spare * row_age(r->came_ms, by->now) > v->slowest.ms * 3 / 2)
         return SIGN_SERIAL_VALUE;
-    if (load_cases[v->state].is_old || v->late)
+    if (v->is_old || v->late)
         return is_shared || v->late ? SIGN_OLD_VALUE : SIGN_NONE;
     if (r->lock_passed || r->written_off) /* the number of fetches is not that of this load */
         return SIGN_NONE;
@@ -741,35 +742,71 @@ static enum lock_sign sign_of(const struct fetching *f, const struct row *r, con
     return r->refreshes || by->replaces ? SIGN_NONE : SIGN_SPARE_MISSES;
 }
 
+static void note_took(struct row *r, const struct fetching_by *by)
+{
+    struct stale_guard *g = &r->stale;
+    uint32_t took_ms = row_age(g->took_ms == 0 ? g->first_ms : r->missed_ms, by->now) + 1;
+
+    if (g->took_ms == 0 || (r->misses && took_ms > g->took_ms))
+        g->took_ms = took_ms;
+}
+
+/* Uses up this fetch of the connection. Returns true if nothing has overtaken it. */
+static bool take_sent(struct pools *p, struct row *r, const struct fetching_by *by, int own)
+{
+    bool fresh = r->sent[own].fresh && !fetching_was_dropped(by, r->sent[own].drops);
+
+    if (r->sent[own].twin && by->own == OWN_UNKNOWN)
+        pools_mark(p, by->client, POOLS_SHARED);
+    for (int i = 0; i < own; i++)
+        r->sent[i].twin |= fresh && r->sent[i].fresh && r->sent[i].client == r->sent[own].client;
+    r->sent[own].fresh = false;
+    return fresh;
+}
+
 struct fetching_value fetching_stored(struct fetching *f, const struct fetching_by *by, struct slice value)
 {
     LOCKED(&set_of(f, by->key)->lock);
     struct row *r = find(f, by);
-    struct fetching_value v = stale_judge(f->pools, r, by, value);
-    int own;
+    struct fetching_value v = {.late = by->own == OWN_OLD};
 
-    if (!load_cases[v.state].ends_fetch)
+    if (r == NULL)
         return v;
-    CHECK(r != NULL && row_fetches(r) > 0);
+    int own = row_find_sent(r, by->client);
+
+    v.answers = r->stale.fence.open > 0;
+    v.ends_fetch = v.answers && row_fetches(r) > 0;
+    v.sample.unmatched = v.answers && (by->own == OWN_NONE      ? own < 0 || !r->sent[own].fresh
+                                       : by->own == OWN_UNKNOWN ? own < 0
+                                                                : v.late && r->lock_passed && !r->answered);
+    if (v.ends_fetch)
+        note_took(r, by);
+    stale_judge(r, by, value,
+                own >= 0 && take_sent(f->pools, r, by, own) && pools_marks(f->pools, by->client) == 0, &v);
+    /* In a pool, the miss of this connection was probably another thread's. */
+    v.late &= !(by->pooled && v.answers) || v.verdict == VALUE_DELETE;
+    if (!v.ends_fetch) {
+        r->refreshes = false;
+        end_if_quiet(f, r);
+        return v;
+    }
     small_herds_note_value(&f->rows->small_herds, by);
-    if (v.sample.unmatched && (by->copies || !may_be_forgotten(f, r, by, v.state)))
+    if (v.sample.unmatched && (by->copies || !may_be_forgotten(f, r, by, v.verdict)))
         pools_mark(f->pools, by->client, POOLS_UNMATCHED);
-    own = row_find_sent(r, by->client);
     v.sample.took.ms = row_age(r->missed_ms, by->now);
     v.last_miss = r->last_miss;
+    v.slowest.ms = r->stale.took_ms;
     v.spare = row_fetches(r) - 1;
     v.sample.tagged = by->tagged;
     v.sample.reread = r->asked_again;
     v.sign = sign_of(f, r, by, &v);
-    if (v.sign == SIGN_SECOND_VALUE && (r->lock_passed || r->written_off) && value.data != NULL)
-        v.state = load_cases[v.state].if_no_lock;
     measure(r, by,
             was_sent_twice(r, own) &&
-                (r->asked_again || (r->stale.old == 0 && pools_marks(f->pools, by->client) == 0)),
+                (r->asked_again || (r->stale.likely.old == 0 && pools_marks(f->pools, by->client) == 0)),
             &v);
     /* If a stale set is refused while a later load is running, the readers go on waiting for that load. */
-    r->misses &= v.late && load_is_refused(v.state) && !r->stale.refuses && r->sent[r->len - 1].fresh &&
-                 !fetching_is_shared(f, by);
+    r->misses &=
+        v.late && v.verdict == VALUE_DELETE && r->sent[r->len - 1].fresh && !fetching_is_shared(f, by);
     r->refreshes = false;
     r->answered = true;
     if (v.sign == SIGN_SECOND_VALUE)
@@ -785,12 +822,14 @@ bool fetching_stored_simply(struct fetching *f, uint64_t key, uint64_t client, u
     LOCKED(&set_of(f, key)->lock);
     struct row *r = row_of(f, key);
 
-    if (r == NULL || r->len != 1 || r->more > 0 || r->teaches || r->stale.old > 0 || r->slow_ms > 0 ||
-        r->stale.flushes != flushes_of(f) || r->sent[0].drops != (uint32_t)drops || r->sent[0].twin ||
+    if (r == NULL || r->len != 1 || r->more > 0 || r->teaches || r->stale.fence.open != 1 ||
+        r->stale.likely.old > 0 || r->stale.fence.old > 0 || r->stale.deleted_in != 0 || r->slow_ms > 0 ||
+        r->stale.flushes != flushes_of(f) || r->stale.dropped != (uint32_t)drops || r->sent[0].twin ||
         r->stale.lacks_drops || r->wasted_wait ||
         (r->sent[0].client != pools_client(client) && pools_marks(f->pools, client) == 0))
         return false;
     r->len = 0;
+    r->stale.fence.open = r->stale.likely.open = 0;
     r->misses = false;
     return end_if_quiet(f, r);
 }
@@ -816,11 +855,16 @@ void fetching_insert(struct fetching *f, const struct fetching_by *by, const str
 
     if (r == NULL)
         r = make(f, by);
-    else if (r->len > 0)
-        leave_to_forgotten(f, r, r->last_miss, by->now);
+    else
+        leave_to_forgotten(f, r, by->now);
     *r = *row;
     r->key = by->key;
     r->stale.flushes = flushes_of(f);
+}
+
+instant fetching_forgets_copies_until(const struct fetching *f)
+{
+    return (instant){f->rows->forgotten_copies.until_ms};
 }
 
 void fetching_each_name(struct fetching *f, instant now, fetching_visitor *visit, void *arg)
@@ -831,10 +875,14 @@ void fetching_each_name(struct fetching *f, instant now, fetching_visitor *visit
         LOCKED(&set_of(f, set)->lock);
         for (unsigned way = 0; way < FETCHING_WAYS; way++) {
             const struct name *name = &f->rows->names[set][way];
+            const struct row *r = &set_of(f, set)->rows[way];
 
-            if (tag_at(f, set, way) != 0 && name->is_known &&
-                is_before(now, forgotten_deadline(f->forgotten, set_of(f, set)->rows[way].last_miss)))
+            if (tag_at(f, set, way) == 0 || !is_before(now, forgotten_deadline(f->forgotten, r->last_miss)))
+                continue;
+            if (name->is_known)
                 visit(arg, name->db, (struct slice){name->bytes, name->len});
+            else
+                leave_to_forgotten(f, r, now);
         }
     }
 }
@@ -849,7 +897,7 @@ void fetching_overtake_refresh(struct fetching *f, uint64_t key)
     if (r == NULL || !r->refreshes)
         return;
     fetching_changed(f, key);
-    stale_deleted(r, &(struct fetching_by){.key = key, .now = clock_steady(), .copies = true});
+    stale_deleted(r, &(struct fetching_by){.now = clock_steady(), .copies = true});
 }
 
 void fetching_deleted(struct fetching *f, const struct fetching_by *by)

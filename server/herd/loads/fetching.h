@@ -26,7 +26,6 @@
 #include "server/base/clock.h"
 #include "server/herd/fill_profiles.h"
 #include "server/herd/loads/forgotten.h"
-#include "server/herd/loads/load_state.h"
 #include "server/herd/loads/pools.h"
 #include "server/herd/loads/recent_keys.h"
 
@@ -46,7 +45,8 @@ struct fetching {
     struct fetching_rows *rows;
     struct pools *pools;
     struct forgotten *forgotten;
-    _Atomic int64_t lost_until_ms;  /* until then, values may come for loads that only a failed node knew */
+    /* Until these times, values may come for loads that only another process knew; see moving_loads.h. */
+    _Atomic int64_t lost_until_ms, unknown_until_ms, restarted_until_ms;
     _Atomic uint64_t time, flushed; /* `time` counts the changes of keys with a rule */
     /* Keys share these places. A value may be refused for nothing if two other keys of its place change. */
     struct fetching_changes {
@@ -63,9 +63,8 @@ void fetching_free(struct fetching **fetching);
 enum fetching_own {
     OWN_UNKNOWN, /* they are not counted, because the key has no rule */
     OWN_NONE,
-    OWN_FRESH, /* all came after the change */
-    OWN_MIXED,
-    OWN_OLD /* all came before it */
+    OWN_FRESH, /* the last one came after the change */
+    OWN_OLD    /* all came before it */
 };
 
 /* What the callers know about a request, and about keys of this kind. */
@@ -73,28 +72,23 @@ struct fetching_by {
     uint64_t key;      /* the hash of the key, which includes the database */
     struct slice name; /* only needed if the key can move to another node, like `db` */
     uint8_t db;
-    bool tagged; /* for a value: it has tags */
     uint64_t client;
-    uint8_t address; /* see addresses.h */
-    uint32_t turn;   /* differs for each batch of requests of each client; 0: unknown */
+    uint8_t address;      /* see addresses.h */
+    uint64_t transaction; /* differs for each transaction and script; 0: the request is part of none */
     instant now;
-    bool trusts;   /* a value may count as new because of the connection over which it comes */
-    bool pooled;   /* values of this kind often come over another connection than their miss */
-    bool young;    /* too few of them have come to rule that out */
-    bool replaces; /* for a value: the key has a different one */
-    bool partial;  /* for a value: it may be only some fields of a hash */
-    bool reuses;   /* for a miss: the connection has missed this key before, and has not stored it since */
+    bool pooled; /* values of this kind often come over another connection than their miss */
     enum own_lock lock;
+    bool is_value;         /* the request stores a value. Only then are the next fields set */
+    bool tagged;           /* it has tags */
+    bool replaces;         /* the key has a different one */
+    bool partial;          /* it may be only some fields of a hash, */
+    bool adds_fields;      /* and its miss may have brought other fields already */
+    bool may_be_uncounted; /* it may answer a miss that the table does not count */
+    bool serves_many;      /* several threads use its connection */
     enum fetching_own own;
     bool missed_twice; /* at least two of these misses came after the connection's last value */
-    bool has_rival;    /* and another connection seems to hold a lock for this key, too */
-    bool clears;       /* OWN_FRESH, but this transaction has deleted the key before it stores it */
-    span own_age;      /* the time since the last of these misses */
-    span old_age;      /* for OWN_MIXED: the time since its last miss before the change */
-    bool own_dropped;  /* the key was dropped with a group since the first of these misses */
     bool copies;       /* somebody has said that such values can be loaded again */
-    /* Values of a mixed key are not refused, because the caller lets them live only briefly. */
-    bool limited;
+    bool limited;      /* the key has a max-age */
     uint64_t drops;    /* the number of the last drop of any group of keys (groups/groups.h) */
     uint64_t dropped;  /* the number of the last drop that concerns this key; 0: none */
     unsigned first;    /* number of clients that may load the key before others wait; 0 and 1 are the same */
@@ -105,9 +99,9 @@ struct fetching_by {
     /* So long a request waits for fetches that were overtaken, or for a client that may be its own. */
     span brief;
     span for_itself;  /* the rule may allow a longer wait for such a client */
-    span lost_after;  /* after this time, a fetch counts as lost, */
-    span longest;     /* or at most after this time, if the key may be slower than its kind */
-    bool tracks_slow; /* `longest` applies, because a rule or a drop shows that the key is a copy */
+    span lost_after;  /* after this time, no reader waits for a fetch */
+    span longest;     /* lease-max-ms */
+    bool tracks_slow; /* a rule or a drop shows that the key is a copy */
     /* The first value usually comes this long after the miss; 0: unknown. A request that cannot wait for so
      * long does not wait at all. */
     span took;
@@ -123,8 +117,6 @@ struct fetching_by {
     /* Before clients load a key, they read it again over the same connection, for example after they have
      * locked it */
     bool looks_twice;
-    /* A node has just gone, so a multiplexed connection may bring the values for the misses of an old one. */
-    bool reconnects;
     const struct store *store; /* knows the time of `dropped`; NULL: it was just now */
 };
 
@@ -179,8 +171,8 @@ void fetching_reload(struct fetching *fetching, const struct fetching_by *by);
 /* Returns true if such a fetch is the only one, and nothing has overtaken it. */
 bool fetching_is_only_reloaded(struct fetching *fetching, uint64_t key);
 
-/* Call this if the client will not load the key after all. */
-void fetching_left(struct fetching *fetching, uint64_t key, uint64_t client);
+/* Call this if no reader should wait for the client's value. If it `has_miss`, this may still come. */
+void fetching_left(struct fetching *fetching, uint64_t key, uint64_t client, bool has_miss);
 /* Call this when the client's connection closes. Returns false if it was not loading the key. */
 bool fetching_disconnected(struct fetching *fetching, uint64_t key, uint64_t client);
 /* Returns true if a client was sent to refresh the key after `earliest`, and no value has come since. */
@@ -197,10 +189,20 @@ bool fetching_is_loaded(struct fetching *fetching, const struct fetching_by *by)
  * a client was loading the key. */
 bool fetching_may_be_old(struct fetching *fetching, const struct fetching_by *by);
 
+/* Each verdict is stricter than the one before. */
+enum stale_verdict {
+    VALUE_STORE,
+    VALUE_PROBATION, /* store it for at most lease-max-ms */
+    VALUE_IGNORE,    /* keep the cached value, which is a fresh one of the same stampede */
+    VALUE_DELETE,    /* delete a different cached value, because either may be the newer one */
+    VALUE_PURGE,     /* delete even an equal one, because it may have replaced a writer's */
+};
 struct fetching_value {
-    enum load_state state;
-    bool late; /* whatever the state of the load, this connection has only missed the key before a change */
-    /* The rest is only set if the value ends a fetch. */
+    enum stale_verdict verdict;
+    bool answers;    /* the key had an open miss */
+    bool is_old;     /* it was probably loaded before a delete */
+    bool late;       /* its connection has only missed the key before a change */
+    bool ends_fetch; /* the miss is recent. Only then is the rest set */
     struct fill_sample sample;
     /* One value of a load reports that too many clients have loaded the key, and if their connections have
      * kept them from waiting. */
@@ -226,7 +228,9 @@ struct row;
 bool fetching_extract(struct fetching *fetching, const struct fetching_by *by, struct row *row);
 /* Adds such a row. Loads that are left from an earlier stay of the key are forgotten. */
 void fetching_insert(struct fetching *fetching, const struct fetching_by *by, const struct row *row);
-/* Visits the keys whose values may still come, unless their names are longer than FETCHING_NAME_MAX. */
+/* Returns until when values may come for forgotten loads of keys with a rule. */
+instant fetching_forgets_copies_until(const struct fetching *fetching);
+/* Visits the keys whose values may still come. Those longer than FETCHING_NAME_MAX count as forgotten. */
 typedef void fetching_visitor(void *arg, uint8_t db, struct slice name);
 void fetching_each_name(struct fetching *fetching, instant now, fetching_visitor *visit, void *arg);
 

@@ -25,6 +25,9 @@ struct sent {
 /* A key that is being loaded. */
 struct row {
     uint64_t key;
+    struct stale_guard stale;
+    uint8_t unproven; /* how many values were not proven lately */
+    /* The rest is about the recent fetches, for which readers may wait. */
     instant last_miss;  /* in full, because a row may stay unused for longer than 32 bits of ms last */
     uint32_t missed_ms; /* when the first round began */
     uint32_t round_ms;  /* when this round began */
@@ -48,11 +51,10 @@ struct row {
     bool copies : 1;      /* see fetching_by */
     uint8_t values : 4;   /* how many have come since the first round began */
     bool answered : 1;    /* a value has come since the last miss, not counting that of a reload */
-    bool written_off : 1; /* earlier fetches no longer count, because the rule names a lock */
+    bool written_off : 1; /* earlier fetches have ended, because the rule names a lock */
     bool lock_passed : 1; /* if the application has a lock, its holder has got it after the last delete */
     uint8_t unfilled : 2; /* how many clients in a row have stored no value although they were sent */
     bool reloads : 1;     /* one of the fetches may be a reload, see reload.h */
-    struct stale_guard stale;
     struct pool_watch pool;
     struct sent sent[ROW_SENT]; /* the oldest is the first */
 };

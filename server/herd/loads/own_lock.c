@@ -24,7 +24,7 @@ static struct lock_evidence support(struct lock_evidence e, const struct fetchin
     if (v->spare == 0)
         return e;
     if (e.ignores > 0) {
-        e.ignores = (uint8_t)(e.ignores - !(load_cases[v->state].is_old || v->late));
+        e.ignores = (uint8_t)(e.ignores - !(v->is_old || v->late));
         return e;
     }
     if (v->sign != SIGN_REREAD) {

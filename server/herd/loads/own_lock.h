@@ -5,8 +5,7 @@
  * the holder of the lock must not wait, because no other client can load the key.
  *
  * The sign of a lock is a load whose other misses bring no value. It counts only when these values are
- * overdue, and a single one of them ends the guess for long. The guess may still be wrong, so it excuses no
- * miss from before a delete on the value's own connection. That needs `lock own`. */
+ * overdue, and a single one of them ends the guess for long. The guess only chooses who waits. */
 #ifndef CORRAL_OWN_LOCK_H
 #define CORRAL_OWN_LOCK_H
 

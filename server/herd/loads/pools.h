@@ -1,8 +1,7 @@
 /* pools.h - guesses how applications use their connections: one for each thread, one for all, or a pool.
  *
- * No client says so, but it matters twice. A waiting read must not use up a small pool, because the value
- * that it waits for needs a connection, too. And only on a connection of one thread does a value certainly
- * belong to the last miss (stale_sets.h).
+ * No client says so. But a waiting read must not use up a small pool, because the value that it waits for
+ * needs a connection, too.
  *
  * The tables have a fixed size, so a connection may replace another one. Any thread may use them. */
 #ifndef CORRAL_POOLS_H

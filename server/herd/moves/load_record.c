@@ -1,5 +1,7 @@
 #include "server/herd/moves/load_record.h"
 
+#include <sys/param.h>
+
 /* One list of fields serves both directions. Each function either writes its argument and returns it, or
  * returns what it has read. */
 struct codec {
@@ -56,26 +58,36 @@ static instant time_at(struct codec *c, instant value)
     return (instant){age_ms != INT32_MIN ? c->moment.now.ms - age_ms : 0};
 }
 
+/* The unused bytes are the guesses of 0.4.0. */
 static void guard_fields(struct codec *c, struct stale_guard *g)
 {
     g->first_ms = time_ms(c, g->first_ms);
-    g->old_ms = time_ms(c, g->old_ms);
+    g->fence.old_missed = time_at(c, g->fence.old_missed);
     g->deleted_ms = time_ms(c, g->deleted_ms);
     g->took_ms = u32(c, g->took_ms);
-    g->overdue_ms = u32(c, g->overdue_ms);
-    g->deleter = u32(c, g->deleter);
+    number(c, 0, 8);
     g->storer = u32(c, g->storer);
-    g->old = u16(c, g->old);
-    g->reuses = number(c, g->reuses, 1) & 3;
-    g->several = u8(c, g->several);
+    g->fence.old = u16(c, g->fence.old);
+    u16(c, 0);
     g->mixed = u8(c, g->mixed);
-    g->copies = u8(c, g->copies);
-    g->unmatched = u8(c, g->unmatched);
-    g->guessed = u8(c, g->guessed);
+    if (!u8(c, g->fence.old > 0)) /* 0.4.0 also counts the deletes of keys that are no copies */
+        g->fence.old = 0;
+    u16(c, 0);
     g->may_be_write = u8(c, g->may_be_write);
     g->replaced = u8(c, g->replaced);
-    g->reload_differs = u8(c, g->reload_differs);
+    u8(c, 0);
     g->lacks_drops = u8(c, g->lacks_drops);
+}
+
+static void restore_fence(struct row *r)
+{
+    struct fence *f = &r->stale.fence;
+
+    f->missed = r->last_miss;
+    f->old_missed.ms = MIN(f->old_missed.ms, f->missed.ms);
+    f->open = (uint16_t)MIN(row_fetches(r), FENCE_TOO_MANY);
+    f->old = MIN(f->old, f->open);
+    r->stale.likely = *f;
 }
 
 /* What a node has only noted to learn from this load stays behind. */
@@ -107,6 +119,7 @@ static void row_fields(struct codec *c, struct row *r)
         s->ms = time_ms(c, s->ms);
         s->drops = drops(c, s->drops);
     }
+    restore_fence(r);
 }
 
 static void miss_fields(struct codec *c, struct miss *m)
@@ -116,7 +129,7 @@ static void miss_fields(struct codec *c, struct miss *m)
     m->first_at = time_at(c, m->first_at);
     m->old_at = time_at(c, m->old_at);
     m->lapses = time_at(c, m->lapses);
-    m->drops = drops(c, m->drops);
+    u32(c, 1); /* so that 0.4.0 compares the time of the miss with its drops */
     m->count = u32(c, m->count);
     m->streak = u32(c, m->streak);
     m->several = u8(c, m->several);
@@ -139,6 +152,7 @@ static void entry_fields(struct codec *c, struct load_entry *e)
         e->forgotten.is_deleted = u8(c, e->forgotten.is_deleted);
         break;
     case LOAD_DELETE: e->deleted_ms_ago = u32(c, e->deleted_ms_ago); break;
+    case LOAD_UNKNOWN: e->unknown_until = time_at(c, e->unknown_until); break;
     default: c->failed = true;
     }
 }

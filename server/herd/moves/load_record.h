@@ -10,12 +10,12 @@
 #include "server/herd/misses.h"
 
 enum { LOAD_ENTRY_MAX = 256 }; /* bytes */
-enum load_entry_kind { LOAD_ROW, LOAD_MISS, LOAD_FORGOTTEN, LOAD_DELETE };
+enum load_entry_kind { LOAD_ROW, LOAD_MISS, LOAD_FORGOTTEN, LOAD_DELETE, LOAD_UNKNOWN };
 
 struct load_entry {
     enum load_entry_kind kind;
     union {
-        struct row row; /* without its key */
+        struct row row; /* without its key. It has one fetch for each open miss of its fence */
         struct {
             struct miss miss;  /* without its key, `when` and `moved` */
             bool is_overtaken; /* the key has changed since */
@@ -23,6 +23,7 @@ struct load_entry {
         };
         struct forgotten_load forgotten;
         uint32_t deleted_ms_ago; /* for max-age */
+        instant unknown_until;   /* other keys of the donor may have loads that it cannot name */
     };
 };
 

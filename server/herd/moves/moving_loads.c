@@ -1,5 +1,7 @@
 #include "server/herd/moves/moving_loads.h"
 
+#include <sys/param.h>
+
 #include "cluster/slot.h"
 #include "server/groups/age_limits.h"
 #include "server/groups/drop_times.h"
@@ -27,6 +29,13 @@ static span longest_load(const struct worker *w)
 
 /* ---- loads of which nothing is known ---- */
 
+static void extend(_Atomic int64_t *until_ms, instant until)
+{
+    for (int64_t seen = *until_ms;
+         seen < until.ms && !atomic_compare_exchange_weak(until_ms, &seen, until.ms);)
+        ;
+}
+
 static struct forgotten_load unknown_load(const struct worker *w, const struct key *key, instant until)
 {
     return (struct forgotten_load){.until = until,
@@ -52,14 +61,52 @@ void loads_note_lost(struct worker *w, const struct key *key)
                         protect_has_rule(&w->exec, key_slice(key)), w->steady);
 }
 
+void loads_note_unknown(struct worker *w)
+{
+    struct fetching *f = protect_fetching(&w->exec);
+
+    if (f != NULL)
+        extend(&f->unknown_until_ms, after(w->steady, longest_load(w)));
+}
+
+/* While a node was stalled or cut off, the others may have answered reads of its keys with a miss. */
+bool loads_are_unknown(const struct worker *w)
+{
+    const struct server *s = w->server;
+    const struct fetching *f = s->herd->fetching;
+    bool was_stalled = s->stall_until_ms - s->stall_from_ms >= option_live(&s->options, cluster_hold_ms);
+    int64_t absent_ms = MAX(was_stalled ? s->stall_until_ms : 0, s->found_mute_ms);
+
+    return w->steady.ms < f->unknown_until_ms || (absent_ms != 0 && routes_of_several(w->routes.routes) &&
+                                                  w->steady.ms < absent_ms + longest_load(w).ms);
+}
+
+/* Returns true if this node gets its first slots without a donor, although the cluster is not new. Then their
+ * holder has failed before this node could see it. */
+static bool replaces_failed_node(const struct routes *r)
+{
+    enum { TOGETHER_S = 2 };
+    bool has_elder = false, lacks_donor = false;
+
+    for (uint16_t i = 0; r->self != NOBODY && i < r->view->member_count; i++)
+        has_elder |=
+            routes_boots(&r->view->members[i]) + TOGETHER_S < routes_boots(&r->view->members[r->self]);
+    for (unsigned g = 0; g < r->view->rules.granules; g++)
+        lacks_donor |= r->holders[g] == ROUTE_HERE && r->source[g] == NOBODY;
+    return has_elder && lacks_donor;
+}
+
 void loads_follow_routes(struct server *server, const struct routes *before, const struct routes *next)
 {
     struct fetching *f = atomic_load_explicit(&server->herd_fetching, memory_order_acquire);
 
     if (next->self != NOBODY)
         server->herd->node = node_id_mark(&next->view->members[next->self].id);
-    if (!routes_have_more(before, NULL))
+    if (!routes_have_more(before, NULL)) {
         server->herd->serves_since_ms = clock_steady().ms;
+        if (f != NULL && replaces_failed_node(next))
+            extend(&f->unknown_until_ms, forgotten_deadline(f->forgotten, clock_steady()));
+    }
     if (f != NULL && next->failed_at.ms != 0)
         f->lost_until_ms = forgotten_deadline(f->forgotten, next->failed_at).ms;
 }
@@ -99,6 +146,21 @@ static void give_delete(const struct moving_key *m)
         put(m, &(struct load_entry){.kind = LOAD_DELETE, .deleted_ms_ago = (uint32_t)ago.ms});
 }
 
+/* Gives the row one fetch for each open miss. The first one stands for all that are not listed. */
+static void count_open_misses(struct row *r, instant earliest)
+{
+    unsigned open = r->stale.fence.open;
+
+    if (open > row_fetches(r))
+        r->stale.first_ms = (uint32_t)earliest.ms;
+    if (r->len == 0)
+        r->sent[0] = (struct sent){.ms = (uint32_t)r->stale.fence.missed.ms};
+    r->last_miss = r->stale.fence.missed;
+    r->sent[0].drops = r->stale.dropped;
+    r->len = MIN(MAX((unsigned)r->len, 1u), open) & 15;
+    r->more = (uint16_t)(open - r->len);
+}
+
 static void give_row(const struct moving_key *m)
 {
     span longest = longest_load(m->worker);
@@ -107,12 +169,13 @@ static void give_row(const struct moving_key *m)
                              .copies = protect_has_rule(&m->worker->exec, key_slice(m->key)),
                              .dropped = store_last_drop_of(m->worker->server->store, m->key, NULL),
                              .store = m->worker->server->store,
-                             .late = longest,
+                             .longest = longest,
                              .lost_after = longest};
     struct load_entry entry = {.kind = LOAD_ROW};
 
     if (!fetching_extract(m->fetching, &by, &entry.row))
         return;
+    count_open_misses(&entry.row, after(by.now, (span){-longest.ms}));
     put(m, &entry);
     if (entry.row.owed > 0)
         fill_profiles_moved(m->worker->server->herd->fill_profiles,
@@ -137,7 +200,16 @@ static void give_forgotten(const struct moving_key *m)
         put(m, &(struct load_entry){.kind = LOAD_FORGOTTEN, .forgotten = load});
 }
 
-void loads_give(struct worker *w, const struct key *key, struct out *out)
+static void give_unknown(const struct moving_key *m)
+{
+    const struct fetching *f = m->fetching;
+    instant until = {MAX(fetching_forgets_copies_until(f).ms, MAX(f->unknown_until_ms, f->lost_until_ms))};
+
+    if (is_before(m->moment.now, until))
+        put(m, &(struct load_entry){.kind = LOAD_UNKNOWN, .unknown_until = until});
+}
+
+void loads_give(struct worker *w, const struct key *key, bool with_slot, struct out *out)
 {
     struct moving_key m = {.worker = w, .fetching = protect_fetching(&w->exec), .key = key, .out = out};
 
@@ -149,6 +221,8 @@ void loads_give(struct worker *w, const struct key *key, struct out *out)
         give_row(&m);
     open_misses_extract(w, key->hash, give_miss, &m);
     give_forgotten(&m);
+    if (with_slot && protect_on(&w->exec))
+        give_unknown(&m);
 }
 
 void loads_each_key(struct worker *w, fetching_visitor *visit, void *arg)
@@ -185,8 +259,7 @@ static void take_row(const struct moving_key *m, struct row *r)
         .key = m->key->hash, .db = m->key->db, .name = key_slice(m->key), .now = clock_steady()};
 
     for (unsigned i = 0; i < r->len; i++) {
-        /* The first fetch stands for those that are only counted, and its time may be a later one's. */
-        uint32_t ms = i == 0 && r->more > 0 ? r->stale.first_ms : r->sent[i].ms;
+        uint32_t ms = i == 0 ? r->stale.first_ms : r->sent[i].ms;
         instant missed = after(by.now, (span){-min_i64(row_age(ms, by.now), longest_load(m->worker).ms)});
         uint32_t drops = drops_before(m, r->sent[i].drops, missed);
 
@@ -195,7 +268,6 @@ static void take_row(const struct moving_key *m, struct row *r)
         r->sent[i].drops = drops;
     }
     r->stale.dropped = r->len > 0 ? r->sent[0].drops : m->moment.drops;
-    r->stale.unmatched |= r->pooled;          /* this node may not have learned that yet */
     addresses_missed(&r->stale.addresses, 0); /* the record has no addresses */
     addresses_deleted(&r->stale.addresses);
     fetching_insert(m->fetching, &by, r);
@@ -211,11 +283,8 @@ static void take_miss(struct moving_key *m, const struct load_entry *entry)
     }
     miss.key = m->key->hash;
     miss.db = m->key->db;
-    miss.here = true;
-    miss.rereads = miss.streak > 1;
     miss.when = entry->is_overtaken ? 0 : m->changed;
     miss.moved = misses_moved(m->worker, key_slice(m->key));
-    miss.drops = drops_before(m, miss.drops, miss.first_at);
     pools_mark(m->fetching->pools, miss.client, entry->marks | POOLS_READER);
     open_misses_put(m->worker, &miss);
 }
@@ -239,6 +308,7 @@ static void take_entry(struct moving_key *m, struct load_entry *entry)
     case LOAD_ROW: take_row(m, &entry->row); break;
     case LOAD_MISS: take_miss(m, entry); break;
     case LOAD_FORGOTTEN: take_forgotten(m, entry->forgotten); break;
+    case LOAD_UNKNOWN: extend(&m->fetching->unknown_until_ms, entry->unknown_until); break;
     case LOAD_DELETE: loads_note_delete(m->worker, m->key, (span){entry->deleted_ms_ago});
     }
 }

@@ -5,10 +5,12 @@
  * the open loads and misses, what has overtaken them, and the last delete for max-age (load_record.h). The
  * recipient then judges the value as the donor would have.
  *
- * If a node fails, its records are lost. For lease-max-ms, its keys then count as forgotten loads that any
- * delete may have overtaken (loads/forgotten.h). Forgotten loads have no names, so a donor cannot list them.
- * So if a node has seen the failure, the keys of each granule that it gets during this time count as
- * forgotten loads, too. */
+ * Where records are missing, no value is proven for lease-max-ms:
+ *
+ * - The keys of a failed node count as *forgotten* loads that a delete has overtaken (loads/forgotten.h),
+ * also if they move again. So a value that answers no new miss is refused.
+ * - If the node cannot tell which keys lack a record, their loads are *unknown*, and all values with a rule
+ * go on probation. */
 #ifndef CORRAL_MOVING_LOADS_H
 #define CORRAL_MOVING_LOADS_H
 
@@ -20,7 +22,7 @@ struct routes;
 /* ---- the donor ---- */
 
 /* Appends the record of a key that leaves, and forgets its loads. For most keys, the record is empty. */
-void loads_give(struct worker *w, const struct key *key, struct out *out);
+void loads_give(struct worker *w, const struct key *key, bool with_slot, struct out *out);
 /* Visits the keys that clients are loading. Most have no item, so no scan finds them. */
 void loads_each_key(struct worker *w, fetching_visitor *visit, void *arg);
 
@@ -32,6 +34,8 @@ void loads_take(struct worker *w, const struct key *key, struct slice record, in
                 uint64_t settled);
 /* Call it instead if the record is lost, or if the key was served without it. */
 void loads_note_lost(struct worker *w, const struct key *key);
+/* Call it if the donor is a node of 0.4.0, which forgets slow loads. */
+void loads_note_unknown(struct worker *w);
 /* Notes for max-age that the key was deleted at the donor. */
 void loads_note_delete(struct worker *w, const struct key *key, span ago);
 
@@ -39,5 +43,7 @@ void loads_note_delete(struct worker *w, const struct key *key, span ago);
 void loads_follow_routes(struct server *server, const struct routes *before, const struct routes *next);
 /* Returns the loads of the key that this node has forgotten, or that were lost with another node. */
 struct forgotten_load loads_uncounted(const struct worker *w, const struct key *key);
+/* Returns true if a value may come from an unknown load. */
+bool loads_are_unknown(const struct worker *w);
 
 #endif

@@ -102,18 +102,6 @@ static bool ends_outage(const struct routes *before, const struct routes *r, uns
                                   since(r->since, before->unserved_since).ms > PLANNED_GAP_MS));
 }
 
-static bool some_have_departed(const struct view *before, const struct view *view)
-{
-    for (uint16_t was = 0; was < before->member_count; was++) {
-        uint16_t is = view_find(view, &before->members[was].id);
-
-        if (view_lives(before, was) && (!view_lives(view, is) || routes_boots(&view->members[is]) !=
-                                                                     routes_boots(&before->members[was])))
-            return true;
-    }
-    return false;
-}
-
 static bool follows_failure(const struct control *c, const struct routes *r)
 {
     return r->failed_at.ms != 0 &&
@@ -147,7 +135,6 @@ static void note_failovers(const struct control *c, const struct routes *before,
         return;
     r->failed_at = before->failed_at;
     r->resumed_at = before->resumed_at;
-    r->departed_at = some_have_departed(before->view, r->view) ? clock_steady() : before->departed_at;
     for (unsigned g = 0; g < r->view->rules.granules; g++) {
         uint16_t was = before->view->holder[g];
 

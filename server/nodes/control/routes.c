@@ -33,7 +33,7 @@ struct routes *routes_new(const struct view *view, uint16_t self)
     r->version = 0;
     r->view = view_pin(view);
     r->since = clock_steady();
-    r->unserved_since = r->moving_since = r->failed_at = r->resumed_at = r->departed_at = (instant){0};
+    r->unserved_since = r->moving_since = r->failed_at = r->resumed_at = (instant){0};
     r->self = self;
     r->all_slots = r->pulls = false;
     r->description = NULL;

@@ -25,7 +25,6 @@ struct routes {
     instant moving_since;    /* when the number of moving granules last rose; ms 0: never */
     instant failed_at;       /* when a granule last lost its holder by a failure */
     instant resumed_at;      /* when a granule last got a holder after a failure, or after a long gap */
-    instant departed_at;     /* when a member last left, failed or restarted, so that its clients reconnect */
     uint16_t self;           /* index in view->members */
     bool all_slots;          /* this node serves all slots. For keys, ask routes_all_here() */
     bool pulls;              /* at least one granule has a source */
@@ -88,13 +87,6 @@ static inline bool routes_are_long_unserved(const struct worker *w)
 
 /* Writes the address of a node for redis clients, for example "10.0.0.1:6379". */
 void routes_address(const struct view_member *member, char text[ADDRESS_TEXT_MAX]);
-
-static inline bool routes_saw_departure(const struct worker *w, span within)
-{
-    const struct routes *r = w->routes.routes;
-
-    return r != NULL && r->departed_at.ms != 0 && since(w->steady, r->departed_at).ms < within.ms;
-}
 
 enum { BOOTS_SHIFT = 16 /* the higher bits of an incarnation change only with a restart */ };
 

@@ -86,7 +86,7 @@ static void put_loads(struct worker *w, const struct node_question *q, const str
 
     if (q->terms == NULL || !q->terms->is_sent)
         return;
-    loads_give(w, key, &record);
+    loads_give(w, key, q->header->kind == PEER_TAKE, &record);
     if (record.len > 0 && (to = out_room(out, LOADS_HEAD + name_bytes)) != NULL) {
         to = number_put(number_put(to, TAKEN_LOADS, 1), name_bytes + record.len, 4);
         out_commit(out, key_name_put(to, key->db, key_slice(key)));

@@ -12,6 +12,7 @@
 #include "server/base/gate.h"
 #include "server/base/lock.h"
 #include "server/command/refuse.h"
+#include "server/herd/moves/moving_loads.h"
 #include "server/net/memory.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/handover/move_inside.h"
@@ -494,6 +495,8 @@ static void ask(struct move *m, uint16_t member)
     m->is_wrapped = !m->options.bare && link_is_up(l);
     if (m->is_wrapped) {
         m->is_lasting = link_knows(l, PEER_KNOWS_LASTING_MOVES) && store_spares_keys(w->server->store);
+        if (m->options.kind == PEER_TAKE && !link_knows(l, PEER_KNOWS_LASTING_MOVES))
+            loads_note_unknown(w);
         if (m->is_lasting)
             o.max_wait_ms = lasting_wait_ms(w, m);
         m->call = send_wrapped(w, member, m, m->options.priority, &o);

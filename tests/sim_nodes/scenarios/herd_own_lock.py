@@ -128,7 +128,8 @@ def threads_need_no_setting(s, site):
     for edits in 1, 2, 1, 2, 2, 1:
         sleep(4)
         queries, slowest = site.stampede(edits)
-        assert queries == edits and slowest < (edits + 0.5) * LOAD, (edits, queries, slowest)
+        most = 2 * edits - 1  # after a delete during a load, the next value comes too soon for probation
+        assert edits <= queries <= most and slowest < (most + 0.5) * LOAD, (edits, queries, slowest)
     loses_its_lock(s, site)
 
 

@@ -1,4 +1,4 @@
-"""A quiet pool lends one connection to all its threads, so only the timing distinguishes it from a single thread."""
+"""A quiet pool lends one connection to all its threads, so it looks like a single thread, whatever the timing."""
 from machine import sleep
 
 SETUP = {"nodes": 1, "options": {"herd-protect": "page:* park 0"}, "preempt_max": 0.001}
@@ -29,7 +29,7 @@ def play(s):
     pool("SET", "page:10", "old")
     assert writer("EXISTS", "page:10") == 0
 
-    overtake_two_misses(thread, writer, "page:11")  # as if it had found no row at first
+    overtake_two_misses(thread, writer, "page:11")
     miss(thread, "page:11", LOAD)
-    thread("SET", "page:11", "new")
-    assert writer("GET", "page:11") == "new"
+    thread("SET", "page:11", "old")
+    assert writer("EXISTS", "page:11") == 0

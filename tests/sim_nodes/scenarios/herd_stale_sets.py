@@ -12,8 +12,11 @@ STORIES = {
     "writer_in_a_pool": "a miss, b new!, c old",
     "writer_on_the_same_connection": "a miss, a miss, a new!, a old?, a old",
     "two_writes_of_one_thread": "a miss, a one!, a two!",
-    "process_that_merges_its_loads": "a miss, b del, a miss, a old, a miss, a new!",
+    "process_that_merges_its_loads": "a miss, b del, a miss, a old, a new",
     "old_value_comes_last": "a miss, a miss, b del, a miss, a new, a old, a old",
+    "load_after_the_old_one": "a miss, b del, a old, a miss, a new!",
+    "one_thread_or_two": "a miss, a del, a miss, a old",
+    "equal_bytes": "a miss, b del, b miss, c miss, b new, c new!, a old",
     "first_herd_of_a_pool": "a miss, b miss, c miss, a del, d miss, d old",
 }
 
@@ -40,14 +43,6 @@ def slow_key_of_a_pool(s, k):
     assert other("GET", slow) is None and other("SET", slow, "old") == "OK" and other("EXISTS", slow) == 0
 
 
-def writer_that_had_found_no_row(s, k):
-    writer, reader, key = s.client(k), s.client(k), s.key_of(2, "absent%d:" % k)
-    assert writer("GET", key) is None
-    sleep(3)
-    assert reader("GET", key) is None and writer("SET", key, "new") == "OK"
-    assert reader("SET", key, "old") is None and reader("EXISTS", key) == 0
-
-
 def soft_delete(s, k):
     one, other, key = s.client(k), s.client(k), s.key_of(2, "soft%d:" % k)
     for ttl, shown in (60, 10), (2, 2):
@@ -68,5 +63,4 @@ def play(s):
         for name, story in STORIES.items():
             tell(s, k, s.key_of(2, "%s%d:" % (name, k)), story)
         slow_key_of_a_pool(s, k)
-        writer_that_had_found_no_row(s, k)
         soft_delete(s, k)

@@ -1,5 +1,5 @@
 """A client's node stops during a query. The key's holder cannot know yet that several tasks use the new connection.
-It still refuses a value that comes too soon after a miss, but not one that has taken the usual 0.4 s."""
+It refuses a value that follows a new miss, however long it has taken."""
 from machine import sleep
 
 SETUP = {"options": {"herd-protect": "page:*"}}
@@ -8,26 +8,26 @@ LOAD = 0.4  # seconds
 
 def play(s):
     s.until_voting()
-    stale, fresh, shared, *others = s.some_keys_of(2, 5, "page:")
+    stale, slow, shared, *others = s.some_keys_of(2, 5, "page:")
     client = s.client(1)
     for key in others:
         assert client("GET", key) is None
         sleep(LOAD)
         client("SET", key, "value")
-    for key in stale, fresh, shared:
+    for key in stale, slow, shared:
         assert client("GET", key) is None
     client.send(["GET", shared])
     sleep(0.04)
     client.send(["PING"])  # so the holder expects the values over another connection
     assert [client.reply(), client.reply()] == [None, "PONG"]
-    s.ask(2, "DEL", stale, fresh)
+    s.ask(2, "DEL", stale, slow)
     s.stop(1)
     client = s.client(3)
     assert client("GET", stale) is None  # another task
     client("SET", stale, "stale")
     assert s.ask(2, "EXISTS", stale) == 0
     client = s.client(3)
-    assert client("GET", fresh) is None
+    assert client("GET", slow) is None
     sleep(LOAD)
-    client("SET", fresh, "fresh")
-    assert s.ask(2, "GET", fresh) == "fresh"
+    client("SET", slow, "stale")
+    assert s.ask(2, "EXISTS", slow) == 0

@@ -1,4 +1,4 @@
-"""After an invalidation, the values of a busy key are refused for lease-max-ms at most. A move does not restart this time."""
+"""After an invalidation, the values of a busy key are unproven for lease-max-ms at most. A move does not restart this time."""
 from machine import now, sleep
 
 SETUP = {"options": {"lease-max-ms": 4000, "lease-min-ms": 1000}}
@@ -9,15 +9,17 @@ def play(s):
     home = s.joint_node() % 3 + 1
     key = s.key_of(home, "page:")
 
-    def is_stored():
+    def is_proven():
         s.ask(home, "SET", key, now())
-        return s.ask(home, "DEL", key) == 1
+        ttl = s.ask(home, "TTL", key)  # a value on probation has one
+        s.ask(home, "DEL", key)
+        return ttl == -1
 
     def keep_busy(until):
         """There are more misses than values, so the key's loads never end."""
         while now() < until:
             assert s.read(home, [key] * 6) == [None] * 6
-            is_stored()
+            is_proven()
             sleep(0.1)
 
     keep_busy(now() + 0.5)
@@ -25,6 +27,6 @@ def play(s):
     dropped = now()
     keep_busy(dropped + 3)
     s.ask(home, "EVAL", "return redis.call('DEL', KEYS[2])", 2, key, "{06S}")
-    assert not is_stored()
+    assert not is_proven()
     keep_busy(dropped + 4.5)
-    assert is_stored()
+    assert is_proven()

@@ -378,7 +378,11 @@ static void test_after_a_flush_or_delete_one_more_client_loads(void **state)
     await("herd_fetches", 3);
     await("herd_parked_now", CROWD - 3);
     third = the_one();
-    /* Another client could store what the first ones have read before. */
+    /* Only the third of these equal values must have been loaded after the delete. */
+    for (unsigned i = 0, late = first; i < 2; i++, late = second) {
+        say(crowd[late], is_resp(late) ? "SET h:5 value\r\n" : "set h:5 0 0 5\r\nvalue\r\n");
+        expect(crowd[late], is_resp(late) ? "$-1\r\n" : "NOT_STORED\r\n");
+    }
     say(crowd[third], is_resp(third) ? "SET h:5 value\r\n" : "set h:5 0 0 5\r\nvalue\r\n");
     expect(crowd[third], is_resp(third) ? "+OK\r\n" : "STORED\r\n");
     get(first, "h:5");

@@ -6,6 +6,7 @@
 #include "server/base/gate.h"
 #include "server/core/changes.h"
 #include "server/herd/moves/moving_loads.h"
+#include "server/herd/protect.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/handover/joint/joint_inside.h"
 #include "server/nodes/loss/losses.h"
@@ -145,6 +146,9 @@ void joint_take_loads(struct worker *w, const struct question *q, const struct k
     struct slice record;
     struct key named;
 
+    if (q->brings_loads && protect_has_rule(&w->exec, key_slice(key)) &&
+        !link_knows(links_find(w->links, q->member), PEER_KNOWS_LASTING_MOVES))
+        loads_note_unknown(w);
     if (move_open_loads(w, trip, &named, &record) && named.hash == key->hash)
         loads_take(w, key, record, written, q->settled);
     else if (!q->brings_loads) /* without a record, the key may have just been deleted */

@@ -24,6 +24,7 @@ static int setup(void **state)
                               .late = {100},
                               .brief = {100},
                               .lost_after = {1000},
+                              .longest = {10000},
                               .max_wait = {400}};
     return fetching == NULL;
 }
@@ -52,13 +53,21 @@ static enum fetching_answer misses(uint64_t client)
 
 static struct fetching_value stores(uint64_t client, uint32_t value)
 {
-    by.client = client;
-    return fetching_stored(fetching, &by, (struct slice){(const uint8_t *)&value, sizeof value});
+    struct fetching_by store = by;
+
+    store.client = client;
+    store.is_value = true;
+    return fetching_stored(fetching, &store, (struct slice){(const uint8_t *)&value, sizeof value});
 }
 
 static bool is_new(uint64_t client, uint32_t value)
 {
-    return !load_cases[stores(client, value).state].is_old;
+    return stores(client, value).verdict == VALUE_STORE;
+}
+
+static bool is_refused(uint64_t client, uint32_t value)
+{
+    return stores(client, value).verdict > VALUE_PROBATION;
 }
 
 static void deletes(uint64_t client)
@@ -86,8 +95,8 @@ static void one_client_loads_a_key_and_the_others_wait(void **state)
         assert_int_equal(misses(client), FETCH_WAIT);
     later(30);
     v = stores(99, 5);
-    assert_true(load_cases[v.state].ends_fetch && v.sample.unmatched && v.sample.measures &&
-                v.sample.answers && !load_cases[v.state].is_old && !v.sample.includes_wait);
+    assert_true(v.ends_fetch && v.sample.unmatched && v.sample.measures && v.sample.answers && !v.is_old &&
+                !v.sample.includes_wait);
     assert_int_equal(v.sample.took.ms, 50);
     assert_false(fetching_knows(fetching, by.key));
 }
@@ -114,7 +123,7 @@ static void a_miss_with_an_earlier_time_does_not_undo_a_delete(void **state)
     later(-1);
     answer = misses(3);
     later(10);
-    assert_true(load_is_refused(stores(1, 5).state));
+    assert_true(is_refused(1, 5));
     assert_int_equal(answer, FETCH_WAIT);
 }
 
@@ -257,10 +266,8 @@ static void a_delete_over_the_same_connection_overtakes_a_fetch(void **state)
     (void)state;
     misses(1);
     later(20);
-    by.turn = 5;
     deletes(1);
     later(20);
-    by.turn = 6;
     assert_false(is_new(1, 5));
 }
 
@@ -306,15 +313,15 @@ static void an_unclear_value_of_a_limited_key_is_stored(void **state)
     by.limited = true;
     misses(1);
     deletes(2);
-    assert_true(load_is_refused(stores(1, 50).state));
+    assert_true(is_refused(1, 50));
     misses(1);
     later(20);
     deletes(2);
     assert_int_equal(asks(3, false), FETCH_SENT);
     v = stores(5, 51);
-    assert_true(load_cases[v.state].is_old && !load_is_refused(v.state));
+    assert_true(v.verdict == VALUE_PROBATION);
     by.limited = false;
-    assert_true(load_is_refused(stores(5, 52).state));
+    assert_true(is_refused(5, 52));
 }
 
 static void lost_fetches_are_forgotten(void **state)
@@ -322,7 +329,7 @@ static void lost_fetches_are_forgotten(void **state)
     (void)state;
     misses(1);
     deletes(2);
-    later(1000);
+    later(by.longest.ms);
     assert_true(is_new(1, 5));
     misses(1);
     later(1000);
@@ -479,16 +486,46 @@ static void a_growing_crowd_is_not_taken_for_a_small_pool(void **state)
     assert_int_equal(misses(1), FETCH_WAIT_FOR_ITSELF);
 }
 
-static void a_value_after_a_delete_by_the_same_client_is_new(void **state)
+static void a_delete_and_a_store_of_one_transaction_are_one_value(void **state)
 {
     (void)state;
     misses(1);
-    later(20);
-    by.turn = 5;
+    by.transaction = 5;
     deletes(2);
     assert_true(is_new(2, 6));
-    by.turn = 6;
-    assert_false(is_new(1, 5)); /* the fetch is still under way */
+    misses(1);
+    by.transaction = 6;
+    deletes(1);
+    by.transaction = 7;
+    deletes(1);
+    assert_true(is_refused(1, 5));
+}
+
+static void a_disconnect_ends_no_load(void **state)
+{
+    (void)state;
+    misses(1);
+    assert_true(fetching_disconnected(fetching, by.key, 1));
+    deletes(2);
+    assert_true(is_refused(3, 5));
+    misses(1);
+    fetching_left(fetching, by.key, 1, false); /* this client has got no miss */
+    deletes(2);
+    assert_true(is_new(3, 5));
+}
+
+static void a_value_that_may_belong_to_another_load_answers_no_miss(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 2; i++, by.key++) {
+        misses(1);
+        by.may_be_uncounted = i == 0;
+        by.adds_fields = i == 1;
+        assert_true(is_new(2, 5));
+        by.may_be_uncounted = by.adds_fields = false;
+        deletes(2);
+        assert_true(is_refused(1, 6));
+    }
 }
 
 /* Each value is different, and one client never comes back. */
@@ -497,13 +534,17 @@ static void values_are_stored_again_when_old_fetches_are_over(void **state)
     unsigned refused = 0;
 
     (void)state;
+    by.own = OWN_NONE;
     misses(1);
     deletes(2);
     for (uint32_t value = 1; value < 100; value++) {
         later(100);
         misses(value + 10);
         later(20);
-        refused += !is_new(value + 10, value);
+        enum stale_verdict verdict = stores(value + 10, value).verdict;
+
+        assert_true((verdict == VALUE_STORE) == (value * 120 >= by.longest.ms));
+        refused += verdict > VALUE_PROBATION;
     }
     assert_in_range(refused, 1, 12);
 }
@@ -546,15 +587,15 @@ static void a_value_is_refused_if_its_group_was_dropped_since_the_miss(void **st
     by.drops = 5;
     misses(2);
     by.dropped = 4; /* before both misses */
-    assert_false(load_is_refused(stores(3, 5).state));
+    assert_false(is_refused(3, 5));
     by.dropped = 5; /* between them */
-    assert_false(load_is_refused(stores(1, 6).state));
+    assert_false(is_refused(1, 6));
     misses(1);
     by.drops = by.dropped = 6;
-    assert_true(load_is_refused(stores(2, 7).state));
+    assert_true(is_refused(2, 7));
     assert_false(fetching_knows(fetching, by.key));
     misses(1);
-    assert_false(load_is_refused(stores(1, 8).state));
+    assert_false(is_refused(1, 8));
 }
 
 /* Otherwise, all values would be refused as long as clients miss and delete the key. */
@@ -567,10 +608,10 @@ static void new_fetches_and_deletes_do_not_prolong_an_invalidation(void **state)
     by.drops = by.dropped = 5;
     for (uint64_t client = 2; client < 8; client++)
         asks(client, false);
-    assert_true(load_is_refused(stores(8, 7).state));
+    assert_true(is_refused(8, 7));
     deletes(9);
     asks(9, false);
-    assert_false(load_is_refused(stores(8, 7).state)); /* only one of the two values can be old */
+    assert_false(is_refused(8, 7)); /* only one of the two values can be old */
 }
 
 /* The node cannot see whether one thread has missed the key twice, or two threads once each. A rule says that
@@ -578,7 +619,6 @@ static void new_fetches_and_deletes_do_not_prolong_an_invalidation(void **state)
 static void a_miss_after_a_drop_vouches_for_one_value(void **state)
 {
     (void)state;
-    by.trusts = true;
     for (unsigned earlier = 1; earlier <= 8; earlier++) {
         by.key++;
         by.dropped = 0;
@@ -587,8 +627,8 @@ static void a_miss_after_a_drop_vouches_for_one_value(void **state)
         by.drops++;
         asks(earlier, false);
         by.dropped = by.drops;
-        assert_false(load_is_refused(stores(earlier, 5).state));
-        assert_true(load_is_refused(stores(earlier, 6).state));
+        assert_false(is_refused(earlier, 5));
+        assert_true(is_refused(earlier, 6));
     }
 }
 
@@ -597,35 +637,33 @@ static void only_the_first_value_after_a_drop_is_trusted(void **state)
 {
     (void)state;
     by.copies = false;
-    by.trusts = true;
     asks(1, false);
     by.dropped = ++by.drops;
     asks(1, false);
-    assert_false(load_is_refused(stores(1, 5).state));
-    assert_true(load_is_refused(stores(1, 4).state));
+    assert_false(is_refused(1, 5));
+    assert_true(is_refused(1, 4));
 }
 
 static void a_second_look_after_a_drop_is_a_new_fetch(void **state)
 {
     (void)state;
-    by.trusts = by.looks_twice = true;
+    by.looks_twice = true;
     misses(1);
     by.drops = 1;
     assert_int_equal(asks(1, false), FETCH_SENT);
     by.dropped = 1;
-    assert_false(load_is_refused(stores(1, 5).state));
+    assert_false(is_refused(1, 5));
 }
 
 static void a_connection_of_a_pool_vouches_for_nothing(void **state)
 {
     (void)state;
-    by.trusts = true;
     misses(1);
     assert_true(stores(2, 5).sample.unmatched);
     misses(1);
     deletes(3);
     asks(2, false);
-    assert_true(load_is_refused(stores(2, 6).state));
+    assert_true(is_refused(2, 6));
 }
 
 static void more_keys_than_the_table_has_places_do_no_harm(void **state)
@@ -741,6 +779,7 @@ static void no_old_value_is_stored(void **state)
     long steps = 200000 * (more != NULL ? atol(more) : 1);
 
     (void)state;
+    by.longest = by.lost_after;
     srand((unsigned)atoi(getenv("CORRAL_SEED") != NULL ? getenv("CORRAL_SEED") : "1"));
     for (unsigned round = 0; round < 3; round++) {
         unsigned connections = round == 0 ? 1 : CONNECTIONS;
@@ -748,7 +787,7 @@ static void no_old_value_is_stored(void **state)
         s = (struct story){.versions = {1, 1, 1}, .connections = connections};
         if (round == 2) {
             s.addresses = 10;
-            by.trusts = by.pooled = true;
+            by.pooled = true;
             by.own = OWN_NONE;
         }
         for (long step = 0; step < steps; step++) {
@@ -762,7 +801,7 @@ static void no_old_value_is_stored(void **state)
         /* the cache is still of use, and the story had all that it should have */
         assert_true(s.hits > (unsigned)steps / 3);
         assert_true(s.refused > 50 && s.sent > s.refused);
-        later(by.lost_after.ms);
+        later(by.longest.ms);
     }
 }
 
@@ -798,7 +837,11 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_second_look_is_noticed_without_a_wait, setup, teardown),
         cmocka_unit_test_setup_teardown(only_an_ordinary_value_is_stored_simply, setup, teardown),
         cmocka_unit_test_setup_teardown(a_growing_crowd_is_not_taken_for_a_small_pool, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_value_after_a_delete_by_the_same_client_is_new, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_delete_and_a_store_of_one_transaction_are_one_value, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(a_disconnect_ends_no_load, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_value_that_may_belong_to_another_load_answers_no_miss, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(values_are_stored_again_when_old_fetches_are_over, setup, teardown),
         cmocka_unit_test_setup_teardown(a_change_of_one_other_key_in_the_same_place_does_not_count, setup,
                                         teardown),
