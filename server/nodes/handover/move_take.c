@@ -746,7 +746,7 @@ static void repeat_all(struct worker *w)
     }
 }
 
-struct receipt {
+struct move_receipt {
     struct worker *worker;
     struct donor *donor;
     uint64_t floor;
@@ -754,7 +754,7 @@ struct receipt {
 
 static void on_receipt(void *arg, struct call *call, const struct call_answer *answer)
 {
-    struct receipt r = *(struct receipt *)arg;
+    struct move_receipt r = *(struct move_receipt *)arg;
     struct slice bytes = answer->bytes;
 
     (void)call;
@@ -769,14 +769,14 @@ static void on_receipt(void *arg, struct call *call, const struct call_answer *a
 /* The caller holds the lock. */
 static void send_receipt(struct worker *w, struct donor *d, uint16_t member)
 {
-    struct receipt *r = malloc(sizeof *r);
+    struct move_receipt *r = malloc(sizeof *r);
     struct call_options o = {
         .kind = PEER_MOVE, .max_wait_ms = RECEIPT_MAX_WAIT_MS, .done = on_receipt, .arg = r};
     uint8_t body[MOVE_RECEIPT + MOVE_UNCERTAIN];
 
     if (r == NULL)
         return;
-    *r = (struct receipt){.worker = w, .donor = d};
+    *r = (struct move_receipt){.worker = w, .donor = d};
     put_receipt(w->server, d, body, &r->floor);
     number_put(body + MOVE_RECEIPT, moves_of(w->server)->last_uncertain, MOVE_UNCERTAIN);
     d->is_told =
