@@ -205,7 +205,10 @@ static void on_done(void *arg, struct call *call, const struct call_answer *answ
 
 struct session *ask_client_of(const struct call *call)
 {
-    return call != NULL && call->done == on_done ? ((struct ask *)call->arg)->session : NULL;
+    const struct ask *a = call != NULL && call->done == on_done ? call->arg : NULL;
+
+    CHECK(a == NULL || a->call == call);
+    return a != NULL ? a->session : NULL;
 }
 
 static void on_told(void *arg, uint32_t ms)

@@ -129,6 +129,8 @@ static void abandon(struct call *c, enum call_end end)
     DL_DELETE(l->calls, c);
     if (c->done != NULL)
         c->done(c->arg, c, &(struct call_answer){.end = end, .written = c->began_now});
+    c->done = NULL; /* its argument may be freed before the answer arrives */
+    c->told = NULL;
     c->abandoned = true;
     DL_APPEND(l->abandoned, c);
     l->abandoned_len++;
