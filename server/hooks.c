@@ -311,7 +311,6 @@ const struct hooks hooks = {
     .protection = standby_protection,
     .copied_percent = standby_percent,
     .trace = trace_run,
-    .tell_others = everywhere_tell,
     .writes_state = protection_news_state,
     .tell_rules = rule_news_tell,
     .answers_elsewhere = several_nodes_replied,

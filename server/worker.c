@@ -35,9 +35,10 @@
 #include "server/net/overload.h"
 #include "server/net/withheld.h"
 #include "server/push/maint_notifications.h"
+#include "server/push/peer_streams.h"
 #include "server/push/push.h"
+#include "server/push/tracking_peers.h"
 #include "server/nodes/remote/news/count_news.h"
-#include "server/nodes/remote/news/event_news.h"
 #include "server/nodes/remote/hints/hints.h"
 #include "server/nodes/remote/news/protection_news.h"
 #include "server/nodes/remote/news/rule_news.h"
@@ -155,6 +156,7 @@ void worker_free(struct worker **worker)
     if (w == NULL)
         return;
     CHECK(w->conns == NULL && w->pushes == NULL);
+    nodes_forget_all(w);
     free_links(w);
     move_end_all(w);
     interpreter_free(&w->interpreter);
@@ -162,7 +164,7 @@ void worker_free(struct worker **worker)
     post_box_clear(&w->outbox);
     post_box_clear(&w->opening);
     out_free(&w->bcast);
-    out_free(&w->happened);
+    receipt_unpin(&w->receipts.of_batch);
     timers_free(&w->timers);
     while (w->inbox.arrived != NULL) { /* connections that arrived after the worker had stopped */
         struct conn *next = w->inbox.arrived->next;
@@ -367,6 +369,11 @@ static void worker_tick(struct worker *w)
 
 /* ---- the loop ---- */
 
+static bool has_streams_to_send(const struct worker *w)
+{
+    return w->index == 0 && w->links != NULL && peer_streams_are_due(w->server);
+}
+
 /* Returns how long the worker may wait for events, until its next task is due. */
 static int sleep_ms(const struct worker *w)
 {
@@ -375,8 +382,8 @@ static int sleep_ms(const struct worker *w)
     if (timers_some(&w->timers) && timers_next(&w->timers).ms - w->steady.ms < left)
         left = timers_next(&w->timers).ms - w->steady.ms;
     if (w->store_busy || w->journal_busy || w->blob_fades || w->copies_wait || w->touched != NULL ||
-        w->shaking != NULL || w->left != NULL || left <= 0 || push_waits(w) ||
-        (w->links != NULL && (links_wait(w->links) || inbound_has_work(w))) ||
+        w->shaking != NULL || w->left != NULL || left <= 0 || push_waits(w) || withheld_are_due(w) ||
+        (w->links != NULL && (links_wait(w->links) || inbound_has_work(w))) || has_streams_to_send(w) ||
         (w->store_packs && pack_budget_has_time(&w->pack_budget, ticks_ns())))
         return 0;
     if (w->store_packs)
@@ -544,6 +551,9 @@ static void last_turn(struct worker *w, int n)
         if (standby_turn(w))
             worker_wake(w);
     }
+    push_flush(w);
+    if (push_waits(w) || withheld_are_due(w) || has_streams_to_send(w))
+        worker_wake(w);
     if (w->links != NULL)
         links_send(w->links);
     supervisor_ask_for_time();
@@ -664,6 +674,26 @@ static void close_all(struct worker *w)
         push_forget_some(w);
 }
 
+/* Worker 0 sends the published messages of all workers, and then tells the other nodes that none is missing.
+ */
+static void end_streams(struct worker *w)
+{
+    int64_t until_ms =
+        w->ticks_ms + (int64_t)option_live(w->exec.options, shutdown_timeout) * 1000 + LINGER_MS;
+    bool is_last = false;
+
+    while (w->ticks_ms < until_ms && !(is_last && peer_streams_are_sent(w->server))) {
+        int n = 0;
+
+        if (!is_last && (is_last = w->server->workers_ended + 1 == w->server->workers_len))
+            peer_streams_add_end(w->server);
+        else
+            n = loop_wait(w->loop, DRAIN_WAIT_MS);
+        worker_look_at_clock(w);
+        last_turn(w, n);
+    }
+}
+
 static void describe_work(const void *worker, struct crash_text *to)
 {
     const struct worker *w = worker;
@@ -688,8 +718,6 @@ void worker_turn(struct worker *w, int n)
         worker_tick(w);
     if (w->left != NULL)
         push_forget_some(w);
-    if (w->happened.len > 0)
-        event_news_send(w->links);
     push_flush(w);
     w->blob_fades = blob_fade();
     if (__builtin_expect(w->server->standby != NULL, 0))
@@ -721,6 +749,14 @@ void worker_run(struct worker *w)
     }
     finish_all(w);
     close_all(w);
+    if (w->index == 0 && w->links != NULL) {
+        end_streams(w);
+        close_all(w);
+    }
+    push_flush(w);
+    post_close(w);
+    nodes_forget_all(w);
+    w->inbox.tracks_until_ms = 0;
     w->server->workers_ended++;
     if (w->index != 0)
         worker_wake(w->server->workers[0]);

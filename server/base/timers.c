@@ -110,3 +110,17 @@ void timers_run(struct timers *t, instant now)
         timer->fire(timer);
     }
 }
+
+static void do_nothing(struct timer *timer)
+{
+    (void)timer;
+}
+
+void timers_wake_at(struct timers *timers, struct timer *timer, instant due)
+{
+    timer->fire = do_nothing;
+    if (due.ms == 0)
+        timers_cancel(timers, timer);
+    else
+        (void)timers_set(timers, timer, due);
+}

@@ -22,6 +22,8 @@ struct timers {
 void timers_free(struct timers *timers);
 /* Sets the timer, or changes its time. Returns false if memory is short; the timer is then not set. */
 bool timers_set(struct timers *timers, struct timer *timer, instant due);
+/* For a timer that only ends the sleep of its thread, and needs no function. A time of 0 cancels it. */
+void timers_wake_at(struct timers *timers, struct timer *timer, instant due);
 /* Cancels the timer, if it is set. */
 void timers_cancel(struct timers *timers, struct timer *timer);
 /* Removes all timers that are due, and calls their functions. These may set and cancel other timers, and free

@@ -3,13 +3,16 @@
 
 #include "protocol/cut.h"
 #include "protocol/resp.h"
+#include "server/core/batch.h"
 #include "server/core/hooks.h"
 #include "server/core/state.h"
 #include "server/command/appearance.h"
 #include "server/command/handlers.h"
 #include "server/command/walk.h"
 #include "server/net/conn.h"
+#include "server/push/event_interest.h"
 #include "server/push/monitor.h"
+#include "server/push/peer_streams.h"
 #include "server/push/pubsub.h"
 #include "server/push/push.h"
 
@@ -74,11 +77,15 @@ static void subscribe(struct exec *x, const struct request *rq, enum pubsub_kind
 {
     struct push *push = push_of(x);
 
+    if (x->server->peer_streams != NULL)
+        peer_streams_note_subscribe(x->server);
     for (uint32_t i = 1; push != NULL && i < rq->argc; i++) {
         if (!pubsub_subscribe(x, push, kind, rq->argv[i])) {
             reply_error(x, "ERR too many subscriptions; see pubsub-max-subscriptions and pubsub-max-memory");
             continue;
         }
+        if (visible_peer_counts(x) != NULL && pubsub_is_for_events(kind, rq->argv[i]))
+            event_interest_wish(x, kind == PUBSUB_PATTERN, rq->argv[i]);
         confirm(x, subscribe_words[kind], kind, &rq->argv[i]);
     }
 }
@@ -162,8 +169,9 @@ static void publish(struct exec *x, const struct request *rq, enum pubsub_kind k
      * written before, and must not use an outdated copy. */
     push_flush(x->worker);
     reply_integer(x, (int64_t)(elsewhere + pubsub_publish(x->server, kind, rq->argv[1], rq->argv[2])));
-    if (atomic_load_explicit(&x->server->modes, memory_order_relaxed) & SERVER_CLUSTER)
-        hooks.tell_others(x, rq);
+    /* A node of 0.4.0 sends its message to each node itself. */
+    if (x->server->peer_streams != NULL && (x->asked == NULL || !(x->asked->header.flags & PEER_LOCAL)))
+        peer_streams_add_message(x->server, kind, rq->argv[1], rq->argv[2]);
 }
 
 void cmd_publish(struct exec *x, struct request *rq)

@@ -242,6 +242,16 @@ void command_end_ordered(struct exec *x, bool began)
 
 /* ---- all requests ---- */
 
+/* A DEL that finds nothing causes no invalidation. But that of an earlier DEL may still be on its way, and
+ * the client must not go on using its copy either. */
+static void await_earlier_writes(struct exec *x, const struct command *command, const struct request *rq)
+{
+    struct key_words keys = command_keys(command, rq);
+
+    for (uint32_t i = 0; i < keys_count(keys); i++)
+        receipts_await_key(x->worker, rq->argv[keys_word(keys, i)]);
+}
+
 static void __attribute__((noinline))
 run_specially(struct exec *x, const struct command *command, struct request *rq)
 {
@@ -253,6 +263,8 @@ run_specially(struct exec *x, const struct command *command, struct request *rq)
         own_writes_end(x->local);
         command_end_alone(x);
     }
+    if ((command->flags & CMD_WRITE) && receipts_are_open(&x->server->receipts))
+        await_earlier_writes(x, command, rq);
 }
 
 static inline void run_handler(struct exec *x, const struct command *command, struct request *rq)

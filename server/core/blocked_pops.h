@@ -26,8 +26,9 @@ struct blocked_pop {
     uint8_t store_db; /* the store's number of `db` when the wait began */
     bool answered;    /* true if `answer` contains the reply */
     struct out answer;
-    unsigned errors; /* number of errors in `answer` */
-    uint64_t term;   /* in which the request was executed; see serving.h */
+    unsigned errors;  /* number of errors in `answer` */
+    uint64_t term;    /* in which the request was executed; see serving.h */
+    uint64_t receipt; /* the reply waits for it; see receipts.h */
     /* Set if the request could not be executed, because it first has to get one of its keys from another
      * node. The element is then for the next request. */
     bool lacks_key;

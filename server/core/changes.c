@@ -39,19 +39,25 @@ static bool is_wanted(const struct changes *c, enum changes_kind kind)
     return atomic_load_explicit(&c->wants[kind], memory_order_relaxed) > 0;
 }
 
+bool changes_are_tracked(const struct server *server)
+{
+    return server->changes != NULL && is_wanted(server->changes, CHANGES_TRACKING);
+}
+
 /* The store calls this after each change, under the lock of the shard. It informs all modules that want to
  * know about changes. */
 static void on_change(void *arg, void *by, uint8_t db, struct slice name, struct store_change change)
 {
     struct server *server = arg;
     struct changes *c = server->changes;
+    bool is_write = change.kind == CHANGE_WRITTEN || change.kind == CHANGE_REMOVED;
 
     if (server_db_is_hidden(server, db)) {
         if (change.kind == CHANGE_EXPIRED && is_wanted(c, CHANGES_EVENTS))
             hooks.hidden_key_expired(server, db, name);
         return;
     }
-    if (is_wanted(c, CHANGES_TIMES) && (change.kind == CHANGE_WRITTEN || change.kind == CHANGE_REMOVED))
+    if (is_wanted(c, CHANGES_TIMES) && is_write)
         change_times_note(server->change_times, store_key_in(server->store, db, name).hash, clock_ticks_ns());
     if (is_wanted(c, CHANGES_WATCH))
         watch_changed(server, db, name);
@@ -61,10 +67,12 @@ static void on_change(void *arg, void *by, uint8_t db, struct slice name, struct
         hooks.key_changed(server, db, name, change.kind == CHANGE_WRITTEN);
     if (is_wanted(c, CHANGES_EVENTS))
         hooks.key_event(server, by, db, name, change);
+    if (is_write && (is_wanted(c, CHANGES_TRACKING) || is_wanted(c, CHANGES_EVENTS)))
+        receipts_await_key(post_me(), name);
     if (!is_wanted(c, CHANGES_POPS))
         return;
     /* A client that reads a stream for a consumer group must also learn that the stream is gone. */
-    if (change.kind == CHANGE_WRITTEN || change.kind == CHANGE_REMOVED) {
+    if (is_write) {
         struct key key = store_key_in(server->store, db, name);
 
         blocked_pops_written(server, by, &key);
@@ -83,6 +91,7 @@ void changes_moved(struct server *server, const struct key *key)
         watch_changed(server, key->db, name);
     if (is_wanted(c, CHANGES_TRACKING) && c->tracking_changed != NULL)
         c->tracking_changed(server, NULL, key->db, name, removed);
+    receipts_await_key(post_me(), name); /* the other node must not acknowledge a write before that */
     if (is_wanted(c, CHANGES_HERD))
         hooks.key_changed(server, key->db, name, true);
     if (is_wanted(c, CHANGES_POPS) && blocked_pops_has(server, key))

@@ -31,7 +31,9 @@ void changes_free(struct server *server);
  * may lock one shard after the other, so do not call it while you hold the lock of a shard. */
 void changes_want(struct server *server, enum changes_kind kind);
 void changes_unwant(struct server *server, enum changes_kind kind);
-/* The same, but only for changes in the shard of `edit`. Call this while the edit is open. */
+/* Returns true if a client or another node uses tracking. */
+bool changes_are_tracked(const struct server *server);
+/* Like changes_want(), but only for changes in the shard of `edit`. Call this while the edit is open. */
 void changes_want_here(struct server *server, enum changes_kind kind, const struct store_edit *edit);
 
 /* Keeps server->change_times up to date for the next seconds. Hold no lock of a shard. */

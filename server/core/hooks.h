@@ -158,8 +158,6 @@ struct hooks {
     /* The same for groups of keys. The first returns false if the store cannot note more groups. */
     bool (*before_drop)(struct server *server, const struct group_drop *drop);
     void (*after_drop)(struct server *server, const struct group_drop *drop);
-    /* Sends a PUBLISH to the other nodes. */
-    void (*tell_others)(struct exec *x, const struct request *rq);
     /* For WAIT, only with standby. `waits`: the request will wait if the result is WRITES_UNKNOWN. */
     enum writes_state (*writes_state)(struct exec *x, bool waits);
     /* Tells the other nodes that CONFIG SET has changed rules about keys. */

@@ -7,11 +7,13 @@
  *
  * Rules:
  * (1) Messages from one sender to one worker arrive in the order in which they were sent.
- * (2) An inbox has at most push-queue-limit bytes. If a worker message does not fit, this is counted.
- *     Published messages and lines of MONITOR are then lost. A lost invalidation is replaced by "everything
- *     is invalid", which is always safe.
+ * (2) An inbox has at most push-queue-limit bytes, plus one message. Long before that, publishers are slowed
+ *     down. If a worker message does not fit anyway, this is counted. The subscribers of a published message
+ *     are then disconnected, and an invalidation is replaced by "everything is invalid". Only lines of
+ *     MONITOR are dropped.
  * (3) A thread may send messages while it holds any other lock, because no other lock is taken under the
- *     inbox lock. */
+ *     inbox lock.
+ * (4) An invalidation pins the current receipt of its sender (receipts.h). */
 #ifndef CORRAL_POST_H
 #define CORRAL_POST_H
 
@@ -22,6 +24,7 @@
 #include "server/core/session.h"
 #include "server/store/blob.h"
 
+struct receipt;
 struct server;
 struct worker;
 
@@ -46,6 +49,11 @@ enum worker_msg_kind {
     WORKER_MSG_MESSAGE,
     /* The same, for a keyspace event of another node. Clients of cluster-client-port do not get it. */
     WORKER_MSG_EVENT,
+    WORKER_MSG_LOST, /* these subscribers have missed a message */
+    /* Clients that had subscribed by `posted` may have missed a message of another node, or only a keyspace
+     * event. */
+    WORKER_MSG_GAP,
+    WORKER_MSG_EVENT_GAP,
     WORKER_MSG_LINE, /* for clients that use MONITOR; the text is sent unchanged */
     /* An array of changed keys, for clients that track them. `about`: the client that changed them, or 0. */
     WORKER_MSG_INVALID,
@@ -63,10 +71,19 @@ enum worker_msg_kind {
     WORKER_MSG_UNPAUSE   /* CLIENT PAUSE has ended; for all clients of the worker */
 };
 
+/* Where a published message comes from; push/peer_streams.h. */
+struct post_origin {
+    uint64_t node; /* its mark; 0: this node */
+    instant late;  /* from then on, the publisher may have had its reply; ms 0: not before it is posted */
+};
+
 struct worker_msg {
     struct worker_msg *next;
     struct blob *body; /* NULL: none */
     post_address about;
+    struct receipt *receipt;   /* pinned, or NULL */
+    struct post_origin origin; /* these two only for subscribers */
+    instant posted;
     enum worker_msg_kind kind;
     unsigned worker; /* the index of the worker whose inbox gets the message */
     uint32_t to_len;
@@ -76,15 +93,20 @@ struct worker_msg {
 /* Frees a message and unpins its body. */
 void worker_msg_free(struct worker_msg *worker_msg);
 
-/* An inbox, embedded in its worker. All fields except `some` are protected by the worker's inbox lock. */
+/* An inbox, embedded in its worker. All fields are changed under the worker's inbox lock. */
 struct post_box {
     struct worker_msg *first, *last;
-    size_t bytes;
+    _Atomic size_t bytes;
+    bool is_closed; /* its worker has ended */
+    unsigned lost;  /* how many messages of WORKER_MSG_LOST it has beyond its limit */
+    bool all_lost;  /* not even a WORKER_MSG_LOST has fitted: disconnect all subscribers */
     /* A message did not fit: tell all clients that use tracking that everything is invalid. */
     bool all_invalid;
     _Atomic bool some; /* true if the inbox is not empty; can be read without the lock */
 };
 void post_box_clear(struct post_box *box);
+/* Drops the messages of a worker that ends, also those that arrive later, so that no reply waits for them. */
+void post_close(struct worker *worker);
 
 /* Sends a message at once to these addresses, in any order. The message gets its own pin of the body, so the
  * caller keeps its pin. */
@@ -95,6 +117,11 @@ void post_to(struct server *server, enum worker_msg_kind kind, struct blob *body
  * a shard. */
 void post_later(struct server *server, enum worker_msg_kind kind, struct blob *body, post_address about,
                 const post_address *to, size_t n);
+/* Like post_to(), for a published message. */
+void post_published(struct server *server, enum worker_msg_kind kind, struct blob *body,
+                    struct post_origin origin, const post_address *to, size_t n);
+/* Sends a WORKER_MSG_GAP or WORKER_MSG_EVENT_GAP to every worker. */
+void post_gap(struct server *server, enum worker_msg_kind kind, instant until);
 /* Sends a message without a list of clients, for example WORKER_MSG_ALL_INVALID, to every worker at once. */
 void post_everybody(struct server *server, enum worker_msg_kind kind);
 /* Sends the messages that post_later() has collected. */

@@ -20,6 +20,7 @@
 #include "server/core/stats/last_loss.h"
 #include "server/core/login/refused_clients.h"
 #include "server/core/post.h"
+#include "server/core/delivery/receipts.h"
 #include "server/core/serving.h"
 #include "server/core/session.h"
 #include "server/metrics/counters.h"
@@ -216,7 +217,8 @@ struct server {
     /* The store's number for each database; SWAPDB swaps two of them. */
     _Atomic uint8_t databases[STORE_DATABASES_MAX];
     struct pubsub *pubsub;
-    struct peer_counts *peer_counts; /* NULL without a cluster */
+    struct peer_counts *peer_counts;   /* NULL without a cluster */
+    struct peer_streams *peer_streams; /* the same */
     struct event_interest *event_interest;
     struct key_rules *key_rules;
     struct rule_news *rule_news;
@@ -298,6 +300,7 @@ struct server {
     _Atomic(const struct routes *) routes;
     pthread_mutex_t routes_lock; /* held while a thread pins `routes` */
     struct serving serving;      /* until when this node may serve its keys; serving.h */
+    struct receipts receipts;
 };
 
 /* The routes that a worker uses at the moment; see control/routes.h. */
@@ -328,6 +331,8 @@ struct worker_inbox {
     /* True if all clients together use too much memory, and the largest one belongs to this worker. */
     _Atomic bool overloaded;
     _Atomic bool holds; /* some replies of this worker wait for changes to be committed; net/withheld.h */
+    /* When the first tracking lease of this worker's links ends, or 0; push/tracking_peers.h */
+    _Atomic int64_t tracks_until_ms;
 };
 
 struct worker {
@@ -356,7 +361,8 @@ struct worker {
     struct push *pushes;
     struct push *left; /* of closed connections whose subscriptions are not cancelled yet */
     struct post_box outbox;
-    struct out happened; /* events for clients of other nodes; push/event_interest.h */
+    struct worker_receipts receipts;
+    struct tracking_peer *tracking_peers; /* push/tracking_peers.h */
     /* Messages taken from the inbox and not delivered completely; push.c owns this field and the next two. */
     struct post_box opening;
     uint32_t opening_at; /* how many recipients of the first message in `opening` already have it */

@@ -199,29 +199,41 @@ void conn_log_stalled_link(const struct conn *c)
 
 static struct out *end_of_replies(struct conn *c)
 {
-    struct out *withheld = c->withheld != NULL ? withheld_end(c) : NULL;
+    return c->worker->serving == c ? &c->worker->out : c->withheld != NULL ? withheld_end(c) : &c->pending;
+}
 
-    return c->worker->serving == c ? &c->worker->out : withheld != NULL ? withheld : &c->pending;
+void conn_close_later(struct conn *c)
+{
+    atomic_store_explicit(&c->session.killed, true, memory_order_relaxed);
+    worker_notice_killed(c->worker);
+}
+
+/* Returns `out`, which has these unsent bytes, or NULL if they are too many. */
+static struct out *unless_over_limit(struct conn *c, struct out *out, size_t bytes)
+{
+    if (!out->failed && !conn_is_over_limit(c, bytes))
+        return out;
+    conn_close_later(c);
+    return NULL;
 }
 
 struct out *conn_push_buffer(struct conn *c)
 {
     struct worker *w = c->worker;
 
-    if (c->session.producer != NULL) {
-        struct out *aside = &c->session.producer->aside;
-
-        return out_pending(aside) <= conn_output_limit(c) ? aside : NULL;
-    }
+    if (atomic_load_explicit(&c->session.killed, memory_order_relaxed))
+        return NULL;
+    if (c->session.producer != NULL)
+        return unless_over_limit(c, &c->session.producer->aside, out_pending(&c->session.producer->aside));
     if (c->session.queue != NULL) /* a message must not overtake replies that were written before it */
         hooks.put_held(&c->session, end_of_replies(c));
     if (w->serving == c && c->session.replies == REPLY_ON)
         return &w->out;
     /* A client must not get an invalidation before the older value to which it refers. */
     if (c->withheld != NULL && !conn_is_link(c))
-        return withheld_end(c);
+        return unless_over_limit(c, withheld_end(c), withheld_bytes(c));
     touch(c);
-    return out_pending(&c->pending) <= conn_output_limit(c) ? &c->pending : NULL;
+    return unless_over_limit(c, &c->pending, out_pending(&c->pending));
 }
 
 void conn_wake_later(struct conn *c, enum park_outcome outcome)

@@ -42,6 +42,7 @@ struct conn {
     bool sends_much;           /* its last turn has brought more bytes than can be read ahead */
     bool answered;             /* its replies are sent together with those of its group (group_io.h) */
     bool must_withhold;        /* the replies of this turn were uncommitted when its term was checked */
+    uint64_t receipt;          /* they wait until this number is confirmed (receipts.h); or 0 */
     uint32_t unsent_move;      /* see conn_set_unsent_move() */
     struct out pending;        /* replies that the kernel did not accept yet */
     struct withheld *withheld; /* replies that must not be sent yet, see withheld.h */
@@ -130,6 +131,8 @@ static inline struct conn *conn_of(struct session *session)
  * now in its worker's list `touched`, and conn_flush() will send the message. Returns NULL if the client has
  * so many unread bytes that it will be closed. */
 struct out *conn_push_buffer(struct conn *conn);
+/* The client has missed a message. It gets no more of them, and is closed after this turn. */
+void conn_close_later(struct conn *conn);
 /* Lets conn_flush() try the waiting request again. */
 void conn_wake_later(struct conn *conn, enum park_outcome outcome);
 /* Removes the connection from the list `touched`. Then sends its messages, tries its waiting request again,

@@ -110,6 +110,8 @@ bool conn_is_over_limit(struct conn *c, size_t pending)
 
     if (pending <= limit)
         return false;
+    if (atomic_load_explicit(&c->session.killed, memory_order_relaxed))
+        return true; /* the reason has been reported */
     if (conn_is_link(c)) {
         conn_log_stalled_link(c);
         return true;

@@ -185,6 +185,8 @@ static enum dispatch_status answer(struct conn *c, struct dispatch_input *in)
     c->worker->serving = c;
     /* The worker may have changed kept keys by itself since its turn began. */
     withheld_note_seen(&c->worker->exec, NULL);
+    c->worker->receipts.awaited = 0;
+    c->worker->receipts.is_congested = false;
     if (conn_is_link(c))
         /* its requests may have to run alone, so replies must not wait for them */
         group_io_send(c->worker->group_io);
@@ -193,6 +195,8 @@ static enum dispatch_status answer(struct conn *c, struct dispatch_input *in)
     growth_end(c->worker);
     c->worker->serving = NULL;
     withheld_note_seen(&c->worker->exec, &c->session);
+    if (__builtin_expect(c->worker->receipts.awaited != 0, 0) && !conn_is_link(c))
+        c->receipt = receipts_take_awaited(c->worker);
     if (c->session.journal_seen != seen && !conn_is_link(c)) {
         /* Before the term is checked, because everything counts as committed once it has ended. */
         c->must_withhold = withheld_needs_commit(c);

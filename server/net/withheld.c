@@ -1,6 +1,7 @@
 #include "server/net/withheld.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include <utlist.h>
 
@@ -75,6 +76,19 @@ static struct withheld *place_for_file(struct conn *c)
     return h;
 }
 
+/* Here, too, the first replies never wait for later messages, and all others wait together. */
+static struct withheld *place_for_receipt(struct conn *c, uint32_t fence_count)
+{
+    struct withheld *h = last_of(c);
+
+    if (h != NULL && h != c->withheld && h->term == c->worker->routes.term && h->fence_count == fence_count &&
+        h->awaiting_link == NULL)
+        return h;
+    if ((h = add(c, h, 0)) != NULL && (h->fence_count = fence_count) != 0)
+        c->worker->server->withheld_moves++;
+    return h;
+}
+
 static bool keep(struct conn *c, struct withheld *h, size_t mark, size_t pins)
 {
     struct worker *w = c->worker;
@@ -96,6 +110,8 @@ static struct withheld *place_for_client(struct conn *c)
     struct withheld *h = last_of(c);
     bool waits_for_counts = c->session.counts_version != 0;
 
+    if (c->receipt != 0 && !withheld_needs_commit(c))
+        return place_for_receipt(c, 0);
     /* Here, too, the first replies never wait for later changes. */
     if ((h != NULL ? h->until == 0 : waits_for_counts) && !withheld_needs_commit(c))
         return h == NULL || (h == c->withheld && waits_for_counts) ? add(c, h, 0) : h;
@@ -109,14 +125,23 @@ bool withheld_keep(struct conn *c, size_t mark, size_t pins)
 
     if (h != NULL && c->session.counts_version != 0)
         h->counts_version = c->session.counts_version;
-    c->session.counts_version = 0;
+    if (h != NULL)
+        h->receipt = MAX(h->receipt, c->receipt);
+    c->paused |= c->receipt != 0 && c->worker->receipts.is_congested;
+    c->session.counts_version = c->receipt = 0;
     c->must_withhold = false;
     return keep(c, h, mark, pins);
 }
 
-bool withheld_keep_answer(struct conn *link, size_t mark, size_t pins, uint64_t until, uint32_t fence_count)
+bool withheld_keep_answer(struct conn *link, size_t mark, size_t pins, uint64_t until, uint64_t receipt,
+                          uint32_t fence_count)
 {
-    return keep(link, place_for_standbys(link, until, fence_count), mark, pins);
+    struct withheld *h = until == 0 && receipt != 0 ? place_for_receipt(link, fence_count)
+                                                    : place_for_standbys(link, until, fence_count);
+
+    if (h != NULL)
+        h->receipt = MAX(h->receipt, receipt);
+    return keep(link, h, mark, pins);
 }
 
 static void ping_later(struct withheld *h)
@@ -164,10 +189,7 @@ size_t withheld_bytes(const struct conn *c)
 
 struct out *withheld_end(struct conn *c)
 {
-    struct withheld *first = c->withheld;
-
-    first->has_overflowed = first->has_overflowed || conn_is_over_limit(c, withheld_bytes(c));
-    return first->has_overflowed ? NULL : &last_of(c)->out;
+    return &last_of(c)->out;
 }
 
 struct out *withheld_instead(struct conn *c)
@@ -225,7 +247,8 @@ static bool is_settled(const struct conn *c)
 {
     uint64_t until = c->withheld->until;
 
-    return !awaits_counts(c) && (until == 0 || journal_committed(c->worker->server->journal) >= until);
+    return c->withheld->receipt <= c->worker->server->receipts.confirmed && !awaits_counts(c) &&
+           (until == 0 || journal_committed(c->worker->server->journal) >= until);
 }
 
 /* Returns true if the replies have waited too long for the disk. Nobody knows whether their changes will
@@ -234,7 +257,8 @@ static bool is_overdue(const struct conn *c)
 {
     struct worker *w = c->worker;
 
-    if (w->server->standby != NULL || since(w->steady, c->withheld->began).ms < AOF_MAX_WAIT_MS)
+    if (w->server->standby != NULL || c->withheld->until == 0 ||
+        since(w->steady, c->withheld->began).ms < AOF_MAX_WAIT_MS)
         return false;
     counter_add(&w->counters, aof_timeout_closed, 1);
     if (worker_may_log(w))
@@ -268,10 +292,6 @@ static void release(struct conn *c)
 {
     bool some = false;
 
-    if (c->withheld != NULL && c->withheld->has_overflowed) {
-        conn_close(c);
-        return;
-    }
     while (c->withheld != NULL) {
         bool was_settled = is_settled(c); /* first, because a fence cancels replies before it commits */
 
@@ -317,6 +337,7 @@ void withheld_release(struct worker *w)
 {
     struct conn *c, *next;
 
+    w->receipts.seen = w->server->receipts.confirmed;
     DL_FOREACH_SAFE2(w->holding, c, next, holding_next)
     {
         release(c);

@@ -6,8 +6,7 @@
  * with other clients, and also executes the next requests of this one.
  *
  * In the same way, the reply to SUBSCRIBE waits until the other nodes count the subscriber
- * (peer_counts.h).
- */
+ * (peer_counts.h), and the reply to a write or PUBLISH waits for its messages (receipts.h). */
 #ifndef CORRAL_WITHHELD_H
 #define CORRAL_WITHHELD_H
 
@@ -19,13 +18,12 @@
 /* Some replies of one connection, in their order. */
 struct withheld {
     struct withheld *next;
-    uint64_t until; /* the number of the journal's group; 0 for a client that only waits for the counts */
-    uint64_t counts_version;
+    uint64_t until; /* the number of the journal's group; 0 if the replies need no commit */
+    uint64_t counts_version, receipt;
     instant began; /* on the steady clock */
     uint64_t term; /* see serving.h */
     /* For answers with items: 1 + server->fence_count, because a fence cancels them. 0 for all others. */
     uint32_t fence_count;
-    bool has_overflowed; /* in the first one: a message was dropped, so the connection must end */
     /* Only for a single answer that a script waits for; see withheld_keep_awaited(). */
     struct conn *awaiting_link;
     struct timer ping_timer;
@@ -42,7 +40,8 @@ static inline bool withheld_needs_commit(const struct conn *c)
 /* Returns true if the replies in the worker's `out` must not be sent yet. */
 static inline bool withheld_waits(const struct conn *c)
 {
-    return (c->withheld != NULL || c->session.counts_version != 0 || withheld_needs_commit(c)) &&
+    return (c->withheld != NULL || c->session.counts_version != 0 || c->receipt != 0 ||
+            withheld_needs_commit(c)) &&
            !conn_is_link(c);
 }
 
@@ -70,14 +69,14 @@ static inline void withheld_note_seen(struct exec *x, struct session *s)
 /* Moves everything behind this mark from the worker's `out` to the held replies. `pins` is the value of
  * out->pins_len at the mark. Returns false if the caller has to close the connection. */
 bool withheld_keep(struct conn *conn, size_t mark, size_t pins);
-/* The same for an answer to another node, which waits for this group. It does not wait for the answers before
- * it. `fence_count` is the field of struct withheld. */
-bool withheld_keep_answer(struct conn *link, size_t mark, size_t pins, uint64_t until, uint32_t fence_count);
+/* The same for an answer to another node, which waits for this group and this receipt. One of them may be 0.
+ * `fence_count` is the field of struct withheld. */
+bool withheld_keep_answer(struct conn *link, size_t mark, size_t pins, uint64_t until, uint64_t receipt,
+                          uint32_t fence_count);
 /* The same if a script or transaction waits for the answer, and so blocks its whole node. If the standby
  * answers no pings, the answer is cancelled long before the fence. */
 bool withheld_keep_awaited(struct conn *link, size_t mark, size_t pins, uint64_t until);
-/* Returns the buffer for messages that must come after these replies, or NULL if the client has so many
- * unread bytes that it will be closed. Some replies must be withheld. */
+/* Returns the buffer for messages that must come after these replies. Some replies must be withheld. */
 struct out *withheld_end(struct conn *conn);
 /* Returns the buffer `instead` of the replies that were withheld last. */
 struct out *withheld_instead(struct conn *conn);
@@ -85,6 +84,11 @@ struct out *withheld_instead(struct conn *conn);
 size_t withheld_bytes(const struct conn *conn);
 /* Sends the replies whose changes are committed. Call it in each turn. */
 void withheld_release(struct worker *worker);
+/* Returns true if the worker itself has confirmed a receipt since then, so that it must not sleep. */
+static inline bool withheld_are_due(const struct worker *w)
+{
+    return w->holding != NULL && w->receipts.seen != w->server->receipts.confirmed;
+}
 /* Returns true if the replies of several connections wait. */
 bool withheld_are_many(const struct worker *worker);
 /* The connection closes. */

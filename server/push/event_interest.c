@@ -1,6 +1,10 @@
 #include "server/push/event_interest.h"
 
+#include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
+
+#include <utlist.h>
 
 #include "protocol/cut.h"
 #include "protocol/resp.h"
@@ -9,9 +13,10 @@
 #include "server/core/node_question.h"
 #include "server/core/state.h"
 #include "server/push/events.h"
+#include "server/push/peer_streams.h"
 #include "server/push/pubsub.h"
 
-enum { HAPPENED_MAX = 16 << 20 }; /* bytes of events that wait to be sent, for each worker */
+enum { WISH_BYTES = 1 + 8 }; /* behind the name of a new wish: the letter for its kind, and its version */
 
 /* The wishes of one node. */
 struct wishes_of {
@@ -31,6 +36,7 @@ struct event_interest {
      * earlier one, whichever node has got it. */
     _Atomic uint64_t option_version;
     _Atomic bool told; /* this node has told others what its clients want, or has tried to */
+    _Atomic int64_t last_event_ms;
 };
 
 struct event_interest *event_interest_new(void)
@@ -102,42 +108,51 @@ static bool is_wished(const struct wishes_of *node, struct slice channel)
     return false;
 }
 
-static void put_word(struct out *to, struct slice word)
-{
-    uint8_t *room = out_room(to, RESP_HEADER_MAX + word.len + 2);
-
-    if (room != NULL)
-        out_commit(to, resp_put_bulk(room, word));
-}
-
 bool event_interest_some(const struct server *server)
 {
     return atomic_load_explicit(&server->event_interest->some, memory_order_relaxed) > 0;
 }
 
-void event_interest_look(struct server *server, struct slice channel, struct slice message)
+void event_interest_note_event(struct server *server)
+{
+    _Atomic int64_t *last_ms = &server->event_interest->last_event_ms;
+    int64_t now_ms = server->peer_streams != NULL ? clock_steady().ms : 0;
+
+    if (atomic_load_explicit(last_ms, memory_order_relaxed) < now_ms)
+        *last_ms = now_ms;
+}
+
+instant event_interest_last_event(const struct server *server)
+{
+    return (instant){server->event_interest->last_event_ms};
+}
+
+bool event_interest_look(struct server *server, struct slice channel, struct slice message)
 {
     struct event_interest *w = server->event_interest;
-    struct worker *me = post_me();
+    bool is_sent = false;
 
-    if (!event_interest_some(server) || me == NULL)
-        return;
+    if (!event_interest_some(server))
+        return false;
     pthread_rwlock_rdlock(&w->lock);
     for (const struct wishes_of *node = w->nodes; node != NULL; node = node->next) {
         if (node->len == 0 || !is_wished(node, channel))
             continue;
-        if (me->happened.len > HAPPENED_MAX) {
-            counter_add(me->exec.counters, push_dropped, 1);
-            continue;
-        }
-        out_append(&me->happened, &node->mark, sizeof node->mark);
-        put_word(&me->happened, channel);
-        put_word(&me->happened, message);
+        peer_streams_add_event(server, node->mark, channel, message);
+        is_sent = true;
     }
     pthread_rwlock_unlock(&w->lock);
+    return is_sent;
 }
 
 /* ---- messages ---- */
+
+/* Other nodes ignore lower versions than those of the previous process, even if the clock was set back. Older
+ * releases begin at the Unix time in microseconds, and `boots` is at least that time in seconds. */
+static uint64_t wishes_version(uint64_t boots, uint64_t names_version)
+{
+    return boots * 1000000 + names_version;
+}
 
 uint64_t event_interest_version(const struct server *server)
 {
@@ -157,9 +172,7 @@ bool event_interest_put(const struct server *server, uint64_t boots, struct out 
         return false;
     head = to->data + mark;
     *head = NEWS_WISHES;
-    /* Other nodes ignore lower versions than those of the previous process, even if the clock was set back.
-     * Older releases begin at the Unix time in microseconds, and `boots` is at least that time in seconds. */
-    head = number_put(head + 1, boots * 1000000 + version, 8);
+    head = number_put(head + 1, wishes_version(boots, version), 8);
     head = number_put(head, option, 8);
     number_put(head, (uint64_t)option_live(&server->options, notify_keyspace_events), 4);
     if (names > 0 || option != 0)
@@ -221,6 +234,54 @@ static void replace(struct event_interest *w, const struct wishes_of *latest)
     free(new);
 }
 
+void event_interest_wish(struct exec *x, bool is_pattern, struct slice name)
+{
+    uint8_t wish[WISH_BYTES] = {is_pattern ? 'p' : 'c'};
+
+    number_put(wish + 1, pubsub_event_names_version(x->server->pubsub), 8);
+    peer_streams_add_wish(x->server, name, (struct slice){wish, sizeof wish});
+}
+
+/* Returns a copy of the wishes with one more, or NULL if memory is short. */
+static struct wishes_of *with_wish(const struct wishes_of *old, uint8_t letter, struct slice name)
+{
+    struct wishes_of *new = malloc(sizeof *new + old->words.len + RESP_BULK_MAX(1 + name.len));
+    uint8_t *end;
+
+    if (new == NULL)
+        return NULL;
+    *new = *old;
+    memcpy(new->bytes, old->words.data, old->words.len);
+    end = new->bytes + old->words.len;
+    end += sprintf((char *)end, "$%zu\r\n%c", 1 + name.len, letter);
+    memcpy(end, name.data, name.len);
+    memcpy(end + name.len, "\r\n", 2);
+    new->words = (struct slice){new->bytes, (size_t)(end - new->bytes) + name.len + 2};
+    new->len++;
+    return new;
+}
+
+/* The version keeps an earlier list from replacing the wish. The next list removes duplicates. */
+bool event_interest_add(struct server *server, uint64_t mark, uint64_t boots, struct slice name,
+                        struct slice wish)
+{
+    struct event_interest *w = server->event_interest;
+    struct wishes_of none = {.mark = mark, .words = slice_of("")}, *old, *new;
+
+    if (wish.len != WISH_BYTES)
+        return false;
+    pthread_rwlock_wrlock(&w->lock);
+    LL_SEARCH_SCALAR(w->nodes, old, mark, mark);
+    if ((new = with_wish(old != NULL ? old : &none, wish.data[0], name)) != NULL) {
+        new->version = MAX(new->version, wishes_version(boots, number_get(wish.data + 1, 8)));
+        (void)drop(w, mark, UINT64_MAX);
+        LL_PREPEND(w->nodes, new);
+        atomic_fetch_add_explicit(&w->some, 1, memory_order_relaxed);
+    }
+    pthread_rwlock_unlock(&w->lock);
+    return new != NULL;
+}
+
 /* Another node says which events its clients want. */
 static bool take_wishes(struct worker *worker, const struct node_id *from, struct slice body)
 {
@@ -248,7 +309,7 @@ static bool take_wishes(struct worker *worker, const struct node_id *from, struc
     return true;
 }
 
-/* Another node has sent events: publishes them to the clients of this node. */
+/* A node of 0.4.0 has sent events: publishes them to the clients of this node. */
 static bool take_events(struct worker *worker, struct slice events)
 {
     struct slice reply, channel, message;
@@ -260,7 +321,7 @@ static bool take_events(struct worker *worker, struct slice events)
         if (!cut_reply(&events, &reply) || !cut_bulk(reply, &channel) || !cut_reply(&events, &reply) ||
             !cut_bulk(reply, &message))
             return false;
-        pubsub_publish_event(worker->server, channel, message);
+        pubsub_publish_event(worker->server, (struct post_origin){0}, channel, message);
     }
     return events.len == 0;
 }

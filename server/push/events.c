@@ -59,7 +59,8 @@ static int client_db(struct server *server, uint8_t db)
     return i;
 }
 
-static void publish(struct server *server, const char *kind, int db, struct slice name, struct slice payload)
+/* Returns true if the event is also sent to other nodes. */
+static bool publish(struct server *server, const char *kind, int db, struct slice name, struct slice payload)
 {
     uint8_t channel[HEAD_MAX + STORE_KEY_MAX];
     int head = snprintf((char *)channel, HEAD_MAX, "__%s@%d__:", kind, db);
@@ -67,20 +68,26 @@ static void publish(struct server *server, const char *kind, int db, struct slic
     if (name.len > 0)
         memcpy(channel + head, name.data, name.len);
     pubsub_publish(server, PUBSUB_CHANNEL, (struct slice){channel, (size_t)head + name.len}, payload);
-    event_interest_look(server, (struct slice){channel, (size_t)head + name.len}, payload);
+    return event_interest_look(server, (struct slice){channel, (size_t)head + name.len}, payload);
 }
 
 /* Publishes one event, under the name of the key and under that of the event. */
 static void tell(struct server *server, uint8_t db, struct slice key, int class, const char *event)
 {
     int classes = classes_of(server);
+    bool is_sent = false;
 
-    if ((classes & class) == 0 || (pubsub_clients(server->pubsub) == 0 && !event_interest_some(server)))
+    if ((classes & class) == 0)
+        return;
+    event_interest_note_event(server);
+    if (pubsub_clients(server->pubsub) == 0 && !event_interest_some(server))
         return;
     if (classes & EVENTS_BY_KEY)
-        publish(server, "keyspace", client_db(server, db), key, slice_of(event));
+        is_sent = publish(server, "keyspace", client_db(server, db), key, slice_of(event));
     if (classes & EVENTS_BY_NAME)
-        publish(server, "keyevent", client_db(server, db), slice_of(event), key);
+        is_sent |= publish(server, "keyevent", client_db(server, db), slice_of(event), key);
+    if (is_sent)
+        receipts_note_key(post_me(), key);
 }
 
 /* ---- names of events ---- */
@@ -164,9 +171,10 @@ void events_dropped(struct exec *x, bool is_tag, struct slice group)
     message[head - 1] = ' ';
     if (group.len > 0)
         memcpy(message + head, group.data, group.len);
-    publish(x->server, "corral", client_db(x->server, x->db),
-            slice_of(is_tag ? "invalidate-tag" : "invalidate-prefix"),
-            (struct slice){message, head + group.len});
+    if (publish(x->server, "corral", client_db(x->server, x->db),
+                slice_of(is_tag ? "invalidate-tag" : "invalidate-prefix"),
+                (struct slice){message, head + group.len}))
+        receipts_await_batch(x->worker);
     free(message);
 }
 

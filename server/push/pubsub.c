@@ -150,16 +150,24 @@ static bool topic_grow(struct pubsub *p, struct topic *t)
     return true;
 }
 
-/* Returns true if keyspace events can be published to this channel, or to one that matches the pattern. */
-static bool is_for_events(const struct topic *t)
+static bool begins_like(enum pubsub_kind kind, struct slice name, const char *head)
 {
-    static const char head[] = "__key";
     size_t i = 0;
 
-    while (i < sizeof head - 1 && i < t->name_len && t->name[i] == (uint8_t)head[i])
+    while (head[i] != '\0' && i < name.len && name.data[i] == (uint8_t)head[i])
         i++;
-    return i == sizeof head - 1 ||
-           (t->kind == PUBSUB_PATTERN && i < t->name_len && strchr("*?[\\", t->name[i]) != NULL);
+    return head[i] == '\0' ||
+           (kind == PUBSUB_PATTERN && i < name.len && strchr("*?[\\", name.data[i]) != NULL);
+}
+
+bool pubsub_is_for_events(enum pubsub_kind kind, struct slice name)
+{
+    return kind != PUBSUB_SHARD && begins_like(kind, name, "__key");
+}
+
+static bool is_for_events(const struct topic *t)
+{
+    return pubsub_is_for_events(t->kind, (struct slice){t->name, t->name_len});
 }
 
 static void count_ordinary(struct pubsub *p, struct topic *t, const struct subscription *sub, int change)
@@ -167,7 +175,7 @@ static void count_ordinary(struct pubsub *p, struct topic *t, const struct subsc
     bool before = t->ordinary > 0;
 
     t->ordinary += sub->ordinary ? (uint32_t)change : 0;
-    if (before != (t->ordinary > 0) && t->kind != PUBSUB_SHARD && is_for_events(t))
+    if (before != (t->ordinary > 0) && is_for_events(t))
         atomic_fetch_add_explicit(&p->event_names, 1, memory_order_relaxed);
 }
 
@@ -277,6 +285,10 @@ bool pubsub_subscribe(struct exec *x, struct push *push, enum pubsub_kind kind, 
     struct pubsub *p = x->server->pubsub;
     bool done;
 
+    if (total(x->session) == 0)
+        push->subscriber = (struct subscriber){.since = clock_steady()};
+    push->subscriber.wants_events |= !x->session->redirects && pubsub_is_for_events(kind, name);
+    push->gets_redirected |= slice_equals(name, slice_of("__redis__:invalidate"));
     pthread_rwlock_wrlock(&p->lock);
     done = find(p, push, kind, name) != NULL || (fits(x, p, name) && subscribe(p, push, kind, name));
     pthread_rwlock_unlock(&p->lock);
@@ -373,22 +385,17 @@ void pubsub_leave(struct server *server, struct push *push)
 
 /* ---- publishing ---- */
 
-static void send_message(struct server *server, enum worker_msg_kind kind, const struct topic *t,
-                         const struct slice *words, size_t n)
+static void send_message(struct server *server, enum worker_msg_kind kind, struct post_origin origin,
+                         const struct topic *t, const struct slice *words, size_t n)
 {
     struct blob *body = push_words(words, n);
 
-    if (body == NULL) {
-        if (post_me() != NULL)
-            counter_add(post_me()->exec.counters, push_dropped, t->len);
-        return;
-    }
-    post_to(server, kind, body, 0, t->to, t->len);
+    post_published(server, body != NULL ? kind : WORKER_MSG_LOST, body, origin, t->to, t->len);
     blob_unpin(&body);
 }
 
-static size_t publish_to_patterns(struct server *server, enum worker_msg_kind kind, struct slice name,
-                                  struct slice payload)
+static size_t publish_to_patterns(struct server *server, enum worker_msg_kind kind, struct post_origin origin,
+                                  struct slice name, struct slice payload)
 {
     size_t n = 0;
 
@@ -398,13 +405,14 @@ static size_t publish_to_patterns(struct server *server, enum worker_msg_kind ki
         if (!glob_matches(pattern, name))
             continue;
         n += t->len;
-        send_message(server, kind, t, (struct slice[]){slice_of("pmessage"), pattern, name, payload}, 4);
+        send_message(server, kind, origin, t, (struct slice[]){slice_of("pmessage"), pattern, name, payload},
+                     4);
     }
     return n;
 }
 
-static size_t publish(struct server *server, enum worker_msg_kind worker_msg, enum pubsub_kind kind,
-                      struct slice name, struct slice payload)
+static size_t publish(struct server *server, enum worker_msg_kind worker_msg, struct post_origin origin,
+                      enum pubsub_kind kind, struct slice name, struct slice payload)
 {
     struct pubsub *p = server->pubsub;
     struct topic *t;
@@ -413,26 +421,33 @@ static size_t publish(struct server *server, enum worker_msg_kind worker_msg, en
     pthread_rwlock_rdlock(&p->lock);
     if ((t = topic_find(p, kind, name)) != NULL) {
         n = t->len;
-        send_message(server, worker_msg, t,
+        send_message(server, worker_msg, origin, t,
                      (struct slice[]){slice_of(kind == PUBSUB_SHARD ? "smessage" : "message"), name, payload},
                      3);
     }
     if (kind == PUBSUB_CHANNEL)
-        n += publish_to_patterns(server, worker_msg, name, payload);
+        n += publish_to_patterns(server, worker_msg, origin, name, payload);
     pthread_rwlock_unlock(&p->lock);
     return n;
 }
 
 size_t pubsub_publish(struct server *server, enum pubsub_kind kind, struct slice name, struct slice payload)
 {
-    return publish(server, WORKER_MSG_MESSAGE, kind, name, payload);
+    return publish(server, WORKER_MSG_MESSAGE, (struct post_origin){0}, kind, name, payload);
+}
+
+void pubsub_publish_from(struct server *server, struct post_origin origin, enum pubsub_kind kind,
+                         struct slice name, struct slice payload)
+{
+    (void)publish(server, WORKER_MSG_MESSAGE, origin, kind, name, payload);
 }
 
 /* ---- keyspace events of all nodes ---- */
 
-void pubsub_publish_event(struct server *server, struct slice name, struct slice payload)
+void pubsub_publish_event(struct server *server, struct post_origin origin, struct slice name,
+                          struct slice payload)
 {
-    (void)publish(server, WORKER_MSG_EVENT, PUBSUB_CHANNEL, name, payload);
+    (void)publish(server, WORKER_MSG_EVENT, origin, PUBSUB_CHANNEL, name, payload);
 }
 
 /* Calls `each` for the names for which clients of `port` may get events. Returns their number. */

@@ -9,6 +9,7 @@
 #define CORRAL_PUBSUB_H
 
 #include "server/core/exec.h"
+#include "server/core/post.h"
 #include "server/nodes/locations/peer_counts.h"
 
 enum pubsub_kind {
@@ -53,11 +54,18 @@ bool pubsub_unsubscribe_some(struct server *server, struct push *push, unsigned 
  * Returns the number of copies. */
 size_t pubsub_publish(struct server *server, enum pubsub_kind kind, struct slice name, struct slice payload);
 
+/* The same for a message of another node. */
+void pubsub_publish_from(struct server *server, struct post_origin origin, enum pubsub_kind kind,
+                         struct slice name, struct slice payload);
+
 /* ---- keyspace events of all nodes: event_interest.h ---- */
 
+/* Returns true if keyspace events can be published to this channel, or to one that matches the pattern. */
+bool pubsub_is_for_events(enum pubsub_kind kind, struct slice name);
 /* Publishes an event of another node. Clients of cluster-client-port do not get it, because they ask each
  * node. */
-void pubsub_publish_event(struct server *server, struct slice name, struct slice payload);
+void pubsub_publish_event(struct server *server, struct post_origin origin, struct slice name,
+                          struct slice payload);
 /* Appends the names of the channels and patterns for which clients of `port` may get keyspace events, as an
  * array of words. Returns their number. *version increases with each change of these names. */
 size_t pubsub_event_names(struct pubsub *pubsub, uint64_t *version, struct out *to);

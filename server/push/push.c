@@ -4,10 +4,12 @@
 
 #include "protocol/resp.h"
 #include "server/base/check.h"
+#include "server/base/log.h"
 #include "server/core/blocked_pops.h"
 #include "server/core/hooks.h"
 #include "server/core/state.h"
 #include "server/net/conn.h"
+#include "server/nodes/control/routes.h"
 #include "server/push/monitor.h"
 #include "server/push/tracking_peers.h"
 #include "server/push/tracking.h"
@@ -187,14 +189,50 @@ static void say_text(struct out *out, const char *text)
     out_append(out, text, strlen(text));
 }
 
-static void tell_message(struct push *push, struct blob *body)
+/* Disconnects a subscriber that has missed a message, because nothing else can tell it so. */
+static void close_subscriber(struct worker *w, struct push *push)
 {
-    struct out *out = conn_push_buffer(conn_of(push->session));
+    if (push->session->killed)
+        return;
+    counter_add(w->exec.counters, subscribers_closed, 1);
+    if (worker_may_log(w))
+        log_event(LOG_LEVEL_NOTICE, "subscriber_closed", "addr=%s: it may have missed a message",
+                  push->session->address);
+    conn_close_later(conn_of(push->session));
+}
 
-    if (out == NULL)
+static void close_subscribers(struct worker *w, enum worker_msg_kind kind, instant until)
+{
+    for (struct push *push = w->pushes; push != NULL; push = push->hh.next) {
+        if ((push->session->modes & SESSION_SUBSCRIBED) && !is_before(until, push->subscriber.since) &&
+            (kind != WORKER_MSG_EVENT_GAP || push->subscriber.wants_events))
+            close_subscriber(w, push);
+    }
+}
+
+/* Notes a message. Returns false if the subscriber already has one that may have been published after this
+ * one was acknowledged. The messages of one node never overtake each other. */
+static bool is_in_order(struct subscriber *s, const struct worker_msg *msg)
+{
+    if (msg->origin.node != s->last_node)
+        s->other_posted = s->last_posted;
+    s->last_node = msg->origin.node;
+    if (is_before(s->last_posted, msg->posted))
+        s->last_posted = msg->posted;
+    return msg->origin.late.ms == 0 || s->other_posted.ms == 0 ||
+           is_before(s->other_posted, msg->origin.late);
+}
+
+static void tell_message(struct worker *w, struct push *push, const struct worker_msg *msg)
+{
+    struct out *out;
+
+    if (!is_in_order(&push->subscriber, msg))
+        close_subscriber(w, push);
+    if ((out = conn_push_buffer(conn_of(push->session))) == NULL)
         return;
     say_text(out, push->session->resp >= 3 ? ">" : "*");
-    say(out, body, 1);
+    say(out, msg->body, 1);
 }
 
 static void tell_line(struct push *push, struct blob *body)
@@ -268,10 +306,12 @@ static void tell_redirected(struct worker *w, uint64_t id, struct blob *body, po
 {
     struct push *push = find_anybody(w, id);
 
-    if (push != NULL)
-        tell_invalid(push, body, true);
-    else
+    if (push == NULL) {
         post_to(w->server, WORKER_MSG_REDIRECT_LOST, NULL, 0, &about, 1);
+        return;
+    }
+    push->gets_redirected = true;
+    tell_invalid(push, body, true);
 }
 
 /* ---- messages from other workers ---- */
@@ -298,15 +338,19 @@ static void tell_all_trackers(struct worker *w, enum worker_msg_kind kind)
 
 /* Sends an invalidation. If a waiting request of the client has just been executed by another worker, for
  * example BLMOVE, the invalidation must come after its reply. The reply is on its way, so the message goes to
- * the end of the queue. */
+ * the end of the queue. That client may be slow, so the writer does not wait for this. */
 static void tell_change(struct worker *w, struct push *push, const struct worker_msg *msg)
 {
     post_address who = address_of(push->session);
 
-    if (blocked_pops_is_served(w->server, push->session))
-        post_to(w->server, msg->kind, msg->body, msg->about, &who, 1);
-    else
+    if (!blocked_pops_is_served(w->server, push->session)) {
         tell_tracker(w, push, msg);
+        return;
+    }
+    w->receipts.cause = receipt_new_watched(w);
+    post_to(w->server, msg->kind, msg->body, msg->about, &who, 1);
+    receipt_unpin(&w->receipts.cause);
+    w->receipts.cause = msg->receipt;
 }
 
 /* Handles one message from another worker for a client of this one. */
@@ -318,14 +362,17 @@ static void hand_over(struct worker *w, const struct worker_msg *msg, uint64_t i
         tell_redirected(w, id, msg->body, msg->about);
         return;
     }
-    if ((push = find(w, id)) == NULL)
-        return; /* the client has disconnected */
+    if ((push = find(w, id)) == NULL) { /* the client has disconnected */
+        nodes_await_closed(w, id);
+        return;
+    }
     switch (msg->kind) {
     case WORKER_MSG_EVENT:
         if (push->session->redirects)
             return;
         /* fall through */
-    case WORKER_MSG_MESSAGE: tell_message(push, msg->body); return;
+    case WORKER_MSG_MESSAGE: tell_message(w, push, msg); return;
+    case WORKER_MSG_LOST: close_subscriber(w, push); return;
     case WORKER_MSG_LINE: tell_line(push, msg->body); return;
     case WORKER_MSG_INVALID:
     case WORKER_MSG_CHANGED: tell_change(w, push, msg); return;
@@ -335,6 +382,8 @@ static void hand_over(struct worker *w, const struct worker_msg *msg, uint64_t i
     case WORKER_MSG_UNBLOCK: conn_wake_later(conn_of(push->session), PARK_UNBLOCKED); return;
     case WORKER_MSG_ALL_INVALID:
     case WORKER_MSG_ALL_ELSEWHERE:
+    case WORKER_MSG_GAP:
+    case WORKER_MSG_EVENT_GAP:
     case WORKER_MSG_REDIRECTED:
     case WORKER_MSG_UNPAUSE: return;
     }
@@ -379,6 +428,9 @@ static bool open_worker_msg(struct worker *w, const struct worker_msg *msg)
     case WORKER_MSG_ALL_INVALID:
     case WORKER_MSG_ALL_ELSEWHERE: tell_all_trackers(w, msg->kind); return true;
     case WORKER_MSG_UNPAUSE: wake_paused(w); return true;
+    case WORKER_MSG_GAP:
+    case WORKER_MSG_EVENT_GAP: close_subscribers(w, msg->kind, msg->posted); return true;
+    case WORKER_MSG_LOST:
     case WORKER_MSG_MESSAGE:
     case WORKER_MSG_EVENT:
     case WORKER_MSG_LINE:
@@ -406,9 +458,10 @@ static void fetch(struct worker *w)
     if (inbox->last != NULL)
         opening->last = inbox->last;
     opening->all_invalid |= inbox->all_invalid;
+    opening->all_lost = inbox->all_lost;
     inbox->first = inbox->last = NULL;
-    inbox->bytes = 0;
-    inbox->all_invalid = false;
+    inbox->bytes = inbox->lost = 0;
+    inbox->all_invalid = inbox->all_lost = false;
     atomic_store_explicit(&inbox->some, false, memory_order_relaxed);
 }
 
@@ -418,8 +471,15 @@ void push_deliver(struct worker *w)
     struct worker_msg *msg;
 
     fetch(w);
+    if (opening->all_lost)
+        close_subscribers(w, WORKER_MSG_GAP, clock_steady());
     while ((msg = opening->first) != NULL) {
-        if (!open_worker_msg(w, msg))
+        bool is_done;
+
+        w->receipts.cause = msg->receipt;
+        is_done = open_worker_msg(w, msg);
+        w->receipts.cause = NULL;
+        if (!is_done)
             return;
         w->opening_at = 0;
         if ((opening->first = msg->next) == NULL)
@@ -432,8 +492,66 @@ void push_deliver(struct worker *w)
     }
 }
 
+/* ---- messages and replies of one connection ---- */
+
+/* Returns true if the client may have copies of keys whose writers have not waited for this node. */
+static bool may_have_stale_copies(const struct worker *w, const struct push *push)
+{
+    const struct tracking_state *t = &push->tracking;
+
+    if (!routes_of_several(w->routes.routes) || push->session->redirects ||
+        !(push->gets_redirected || t->bcast || t->has_read))
+        return false;
+    return !tracking_leases_last(w->server) ||
+           ((t->bcast || push->gets_redirected) && !tracking_wide_is_confirmed(w->server->tracking));
+}
+
+bool push_before_replies(struct worker *w, struct push *push)
+{
+    /* This comes first, because a lease is renewed after the invalidations before it were posted. */
+    bool may_be_stale = may_have_stale_copies(w, push);
+
+    push->has_message_in_batch = false;
+    if (push_waits(w) &&
+        (push->gets_redirected || (push->session->modes & (SESSION_TRACKING | SESSION_SUBSCRIBED))))
+        push_deliver(w);
+    if (may_be_stale) {
+        counter_add(w->exec.counters, tracking_leases_lapsed, 1);
+        if (push->gets_redirected)
+            tell_invalid(push, NULL, true);
+        tell_tracker(w, push, NULL);
+        push->tracking.has_read = false;
+    }
+    return !atomic_load_explicit(&push->session->killed, memory_order_relaxed);
+}
+
+void push_after_request(struct exec *x)
+{
+    struct worker *w = x->worker;
+
+    if (w->outbox.first == NULL || x->asked != NULL || x->out != &w->out || x->alone ||
+        x->session->push == NULL || x->session->parked != PARK_NOT || x->session->replies != REPLY_ON ||
+        (x->session->holding & HOLDS_TRACE))
+        return;
+    x->session->push->has_message_in_batch = true;
+    post_flush(w);
+    push_deliver(w);
+}
+
+void push_replies_are_void(struct exec *x)
+{
+    struct push *push = x->session->push;
+
+    if (push == NULL || !push->has_message_in_batch)
+        return;
+    if (x->session->modes & SESSION_SUBSCRIBED)
+        close_subscriber(x->worker, push);
+    tracking_repeat_all(x);
+}
+
 void push_flush_slow(struct worker *w)
 {
     tracking_flush(w);
     post_flush(w);
+    receipt_unpin(&w->receipts.of_batch);
 }

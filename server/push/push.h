@@ -41,11 +41,26 @@ struct tracking_state {
     uint32_t prefixes_len, prefixes_cap;
 };
 
+/* What a subscriber has got so far, to tell whether a late message of another node is still in order. */
+struct subscriber {
+    instant since;      /* its first subscription */
+    bool wants_events;  /* it has subscribed to keyspace events of all nodes */
+    uint64_t last_node; /* the origin of its last message */
+    /* When this message was posted, and when the last one of any other node was. */
+    instant last_posted, other_posted;
+};
+
 struct push {
     uint64_t id;
     struct session *session;
     struct subscription *subscriptions[PUBSUB_KINDS]; /* owned by pubsub.c */
+    struct subscriber subscriber;
     struct tracking_state tracking;
+    bool gets_redirected;      /* it gets the invalidations of other connections */
+    bool has_message_in_batch; /* see push_after_request() */
+    /* For a link: its node sends CONFIRM, and how many INVALID frames it was sent. */
+    bool confirms;
+    uint64_t invalid_frames;
     UT_hash_handle hh;  /* in its worker's `pushes` */
     struct push *after; /* the next one in its worker's `left` */
 };
@@ -71,12 +86,31 @@ static inline bool push_waits(const struct worker *w)
            atomic_load_explicit(&w->inbox.post.some, memory_order_relaxed);
 }
 
+/* Call this before the requests of a client are executed. It first gets the messages that have arrived. If
+ * another node may have acknowledged writes without it, it drops its cache. Returns false if the connection
+ * has to be closed instead. */
+bool push_before_replies(struct worker *worker, struct push *push);
+/* Call this after each request of a client that uses tracking. Its next reply must follow the invalidations
+ * for this request. */
+void push_after_request(struct exec *x);
+/* The replies of this batch are replaced, so the messages between them are lost. */
+void push_replies_are_void(struct exec *x);
+
 /* Call this after each batch and after background work. Sends the messages that it has caused. */
 void push_flush_slow(struct worker *worker);
 static inline void push_flush(struct worker *w)
 {
-    if (__builtin_expect(w->outbox.first != NULL || w->bcast.len > 0 || w->bcast_lost, 0))
+    if (__builtin_expect(
+            w->outbox.first != NULL || w->bcast.len > 0 || w->bcast_lost || w->receipts.of_batch != NULL, 0))
         push_flush_slow(w);
+}
+
+/* Returns the receipt for which the replies so far have to wait, or 0. Call it between two requests. */
+static inline uint64_t push_awaited(struct worker *w)
+{
+    if (w->bcast.len > 0 || w->bcast_lost)
+        push_flush_slow(w); /* only then is it known whether a prefix covers the keys */
+    return w->receipts.awaited;
 }
 
 /* For RESET: the client gets no more messages without a request. */

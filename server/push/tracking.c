@@ -53,6 +53,7 @@ static void tracked_free(struct tracked *key)
 /* Must be called under the lock of the stripe. */
 static void take_out(struct tracking *t, struct stripe *s, struct tracked *key)
 {
+    receipts_note_key(post_me(), (struct slice){key->name, key->len});
     tracked_keys_remove(&s->keys, key);
     SUB(keys, 1);
     SUB(items, key->to_len);

@@ -4,8 +4,8 @@
  * old value after a write, a delete, an expiry or an eviction. This is guaranteed by four rules:
  * (1) The key is added to the table before it is read.
  * (2) After that, the store reports every change, under the lock of the shard.
- * (3) The invalidation is sent to the client's worker before the writer gets its reply. The worker delivers
- * it after the reply that contains the value.
+ * (3) The writer's reply waits until the invalidation is in the client's buffer (receipts.h), behind the
+ *     reply that contains the value.
  * (4) If a key cannot be added, or an invalidation cannot be sent, because of limits or memory, then
  * "everything is invalid" is sent instead.
  *
@@ -79,6 +79,9 @@ void tracking_heard_all(struct server *server, struct slice *names, size_t len, 
  * Returns NULL if memory is short. The version changes when these prefixes change. */
 struct blob *tracking_wide(struct tracking *tracking);
 uint64_t tracking_wide_version(const struct tracking *tracking);
+/* Notes the version that all other nodes have, or 0. With an older one, they do not report all changes. */
+void tracking_wide_confirm(struct tracking *tracking, uint64_t version);
+bool tracking_wide_is_confirmed(const struct tracking *tracking);
 /* Returns true if at least one client uses tracking, or if there are keys in the table. */
 bool tracking_is_used(const struct tracking *tracking);
 

@@ -76,6 +76,8 @@ static void tell_prefix(struct tracking *t, const struct tracking_prefix *prefix
 
     if (n == 0)
         return;
+    for (size_t i = 0; i < n; i++)
+        receipts_note_key(post_me(), scratch[i]);
     if (body == NULL) {
         post_everybody(t->server, WORKER_MSG_ALL_INVALID);
         return;
@@ -91,6 +93,7 @@ static void tell_prefix(struct tracking *t, const struct tracking_prefix *prefix
         else if (n > 0)
             post_everybody(t->server, WORKER_MSG_ALL_INVALID);
     }
+    receipts_await_batch(post_me());
     blob_unpin(&body);
 }
 
@@ -225,6 +228,16 @@ struct blob *tracking_wide(struct tracking *t)
 uint64_t tracking_wide_version(const struct tracking *t)
 {
     return atomic_load_explicit(&t->wide_version, memory_order_acquire);
+}
+
+void tracking_wide_confirm(struct tracking *t, uint64_t version)
+{
+    t->wide_confirmed = version;
+}
+
+bool tracking_wide_is_confirmed(const struct tracking *t)
+{
+    return t->wide_confirmed == t->wide_version;
 }
 
 /* ---- prefixes ---- */

@@ -28,6 +28,7 @@ struct tracking {
     _Atomic uint64_t prefixes_len, prefixes_used;
     _Atomic uint64_t prefix_bytes; /* length of all names */
     _Atomic uint64_t wide_version; /* changes when a prefix with `wide` is added or removed */
+    _Atomic uint64_t wide_confirmed;
     struct stripe stripes[STRIPES];
 };
 

@@ -1,12 +1,158 @@
 #include "server/push/tracking_peers.h"
 
+#include <stdlib.h>
+
+#include <utlist.h>
+
 #include "protocol/cut.h"
+#include "server/core/changes.h"
 #include "server/core/node_question.h"
 #include "server/core/serving.h"
 #include "server/core/state.h"
 #include "server/net/conn.h"
 #include "server/push/push.h"
 #include "server/push/tracking.h"
+
+/* ---- tracking leases ---- */
+
+/* No session has an id with this bit. */
+static const uint64_t RECEIPT_ID = UINT64_C(1) << 63;
+
+/* A link whose node sends CONFIRM. This outlasts the link until the end of its lease. */
+struct tracking_peer {
+    struct timer timer; /* must be first */
+    struct worker *worker;
+    uint64_t id; /* of the link's session; or RECEIPT_ID and the number from nodes_open_receipt() */
+    instant lease_until;
+    struct held_receipt *held;
+    struct tracking_peer *prev, *next;
+};
+
+static struct tracking_peer *find_peer(const struct worker *w, uint64_t id)
+{
+    struct tracking_peer *p;
+
+    DL_SEARCH_SCALAR(w->tracking_peers, p, id, id);
+    return p;
+}
+
+static void free_peer(struct tracking_peer *p)
+{
+    timers_cancel(&p->worker->timers, &p->timer);
+    receipts_release(&p->held, UINT64_MAX);
+    if (p->id & RECEIPT_ID)
+        changes_unwant(p->worker->server, CHANGES_TRACKING);
+    DL_DELETE(p->worker->tracking_peers, p);
+    free(p);
+}
+
+/* An invalidation waits only for the lease in which it was sent. A later one begins with the answer to a
+ * WATCH, and that comes behind the invalidation. */
+static void on_lease_timer(struct timer *timer)
+{
+    struct tracking_peer *p = (struct tracking_peer *)timer;
+    struct worker *w = p->worker;
+
+    while (p->held != NULL && !is_before(w->steady, p->held->until))
+        receipts_release(&p->held, p->held->position);
+    if (!is_before(w->steady, p->lease_until) ||
+        !timers_set(&w->timers, timer, p->held != NULL ? p->held->until : p->lease_until))
+        free_peer(p);
+}
+
+static struct tracking_peer *renew_lease(struct worker *w, uint64_t id)
+{
+    struct tracking_peer *p = find_peer(w, id);
+
+    if (p == NULL) {
+        if ((p = malloc(sizeof *p)) == NULL)
+            return NULL;
+        *p = (struct tracking_peer){.timer.fire = on_lease_timer, .worker = w, .id = id};
+        DL_APPEND(w->tracking_peers, p);
+        if (id & RECEIPT_ID) /* otherwise, writes do not look for receipts */
+            changes_want(w->server, CHANGES_TRACKING);
+    }
+    p->lease_until = after(clock_steady(), (span){RECEIPTS_WAIT_MS});
+    if (p->timer.place != 0 || timers_set(&w->timers, &p->timer, p->lease_until))
+        return p;
+    free_peer(p);
+    return NULL;
+}
+
+void nodes_confirm(struct worker *w, struct session *link, uint64_t frames)
+{
+    struct push *push = push_enroll(w, link);
+    struct tracking_peer *p = renew_lease(w, link->id);
+
+    if (push == NULL || p == NULL) {
+        conn_close_later(conn_of(link));
+        return;
+    }
+    push->confirms = true;
+    receipts_release(&p->held, frames);
+}
+
+static void await_confirm(struct worker *w, uint64_t id, uint64_t frame)
+{
+    struct tracking_peer *p = find_peer(w, id);
+
+    if (p != NULL)
+        receipts_hold(&p->held, w->receipts.cause, frame, p->lease_until);
+}
+
+void nodes_await_closed(struct worker *w, uint64_t id)
+{
+    await_confirm(w, id, UINT64_MAX);
+}
+
+struct receipt *nodes_open_receipt(struct worker *w)
+{
+    struct receipt *r = receipt_new(w->server);
+    struct tracking_peer *p = r != NULL ? renew_lease(w, RECEIPT_ID | r->number) : NULL;
+
+    if (p != NULL)
+        receipts_hold(&p->held, r, 0, p->lease_until);
+    receipt_unpin(&r);
+    return p != NULL && p->held != NULL ? p->held->receipt : NULL;
+}
+
+void nodes_close_receipt(struct worker *w, uint64_t number)
+{
+    struct tracking_peer *p = find_peer(w, RECEIPT_ID | number);
+
+    if (p != NULL)
+        free_peer(p);
+}
+
+enum peer_status nodes_serve_delivered(struct worker *w, const struct node_question *q, struct out *out)
+{
+    (void)q;
+    (void)out;
+    receipts_await(w, w->server->receipts.last);
+    return PEER_OK;
+}
+
+void nodes_forget_all(struct worker *w)
+{
+    while (w->tracking_peers != NULL)
+        free_peer(w->tracking_peers);
+}
+
+bool tracking_leases_last(const struct server *server)
+{
+    instant now = clock_steady();
+
+    for (unsigned i = 0; i < server->workers_len; i++) {
+        int64_t until_ms = server->workers[i]->inbox.tracks_until_ms;
+
+        if (until_ms != 0 && until_ms <= now.ms)
+            return false;
+    }
+    /* After a freeze, other nodes may have taken over the keys of this one. */
+    return !serving_is_over(&server->serving, serving_term(&server->serving));
+}
+
+/* ---- invalidations ---- */
 
 static struct push *listen(struct worker *w, struct session *link)
 {
@@ -44,12 +190,9 @@ void nodes_tell(struct push *push, const struct worker_msg *worker_msg)
 
     if (what != INVALID_ALL)
         keys = (struct slice){worker_msg->body->data, worker_msg->body->capacity};
-    /* The other node reads too slowly. Closing the link tells it that it misses invalidations. */
-    if (out == NULL) {
-        atomic_store_explicit(&push->session->killed, true, memory_order_relaxed);
-        atomic_store_explicit(&conn_of(push->session)->worker->inbox.killed_some, true, memory_order_release);
-        return;
-    }
+    await_confirm(conn_of(push->session)->worker, push->id, ++push->invalid_frames);
+    if (out == NULL)
+        return; /* the link closes, which tells the other node that it misses invalidations */
     p = peer_put_header(head, &h, HEAD + keys.len);
     *p++ = (uint8_t)what;
     for (unsigned i = 0; i < 8; i++)
@@ -85,7 +228,8 @@ enum peer_status nodes_watch(struct worker *w, const struct node_question *q, st
     struct push *push = listen(w, q->link);
     uint8_t left[4];
 
-    if (push == NULL || (q->body.len > 0 && !set_prefixes(w, push, q->body)))
+    if (push == NULL || (push->confirms && renew_lease(w, push->id) == NULL) ||
+        (q->body.len > 0 && !set_prefixes(w, push, q->body)))
         return PEER_OVERLOADED;
     if (serving_is_strict(&w->server->serving)) {
         int64_t lease = serving_left_ms(&w->server->serving);

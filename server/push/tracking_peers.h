@@ -9,7 +9,14 @@
  *             numbers it, or 0
  *             the keys as an array in RESP; no keys with INVALID_ALL
  *   WATCH     the prefixes as an array in RESP; empty: no change
- *             reply: 4 the time in ms for which this node reports all changes without being asked again */
+ *             reply: 4 the time in ms for which this node reports all changes without being asked again
+ *   CONFIRM   no body. Its epoch says how many INVALID frames of this link have reached the clients
+ *   DELIVERED no body. The empty answer leaves when all receipts that were open are confirmed
+ *
+ * A writer's reply waits for the CONFIRM, but only while the other node has a *tracking lease*. That lasts
+ * for RECEIPTS_WAIT_MS after each WATCH or CONFIRM. The other node counts from the moment at which it sent a
+ * WATCH that was answered, so its lease ends first. From then on, its clients drop their copies before they
+ * get another reply. Nodes of 0.4.0 send no CONFIRM, and get no lease. */
 #ifndef CORRAL_TRACKING_PEERS_H
 #define CORRAL_TRACKING_PEERS_H
 
@@ -18,6 +25,7 @@
 #include "server/core/post.h"
 
 struct push;
+struct receipt;
 
 enum invalid_what { INVALID_READ, INVALID_PREFIXED, INVALID_ALL };
 
@@ -26,5 +34,18 @@ enum invalid_what { INVALID_READ, INVALID_PREFIXED, INVALID_ALL };
 bool nodes_listen(struct exec *x);
 /* Sends a message with invalidations to a node. If `worker_msg` is NULL, all keys are invalid. */
 void nodes_tell(struct push *push, const struct worker_msg *worker_msg);
+/* Handles a CONFIRM. */
+void nodes_confirm(struct worker *worker, struct session *link, uint64_t frames);
+/* A message finds no session with this id. If that was a link, its node may not know yet that it has ended,
+ * so the writer waits for the rest of the lease. */
+void nodes_await_closed(struct worker *worker, uint64_t id);
+/* Opens a receipt for messages that another node still delivers. It ends by itself after the time of a lease.
+ * Returns NULL if memory is short. The caller gets no pin, and must hold no lock of a shard. */
+struct receipt *nodes_open_receipt(struct worker *worker);
+void nodes_close_receipt(struct worker *worker, uint64_t number);
+/* The worker ends. */
+void nodes_forget_all(struct worker *worker);
+/* Returns true if no other node can have acknowledged a write without this node's CONFIRM. */
+bool tracking_leases_last(const struct server *server);
 
 #endif

@@ -398,6 +398,7 @@ static void replace_answers(struct worker *w, unsigned done, size_t mark, size_t
     queue_void(x->session);
     if (are_keyless(w->batch, keeps_first, done))
         return;
+    push_replies_are_void(x);
     session_end_producer(x->session);
     out_cut(x->out, keeps_first ? first_end : mark, pins);
     x->session->parked = PARK_NOT;
@@ -738,8 +739,13 @@ static enum dispatch_status dispatch_requests(struct worker *w, struct dispatch_
 
 enum dispatch_status dispatch(struct worker *w, struct dispatch_input *in)
 {
-    enum dispatch_status status = dispatch_requests(w, in);
+    enum dispatch_status status;
 
+    if (__builtin_expect(in->session->push != NULL, 0) && !push_before_replies(w, in->session->push))
+        return DISPATCH_CLOSE;
+    status = dispatch_requests(w, in);
+    if (__builtin_expect(in->session->modes & SESSION_TRACKING, 0) && push_waits(w))
+        push_deliver(w); /* the invalidations for its own writes leave together with their replies */
     in->session->position += in->consumed;
     return status;
 }

@@ -25,6 +25,7 @@
 #include "server/push/events.h"
 #include "server/push/monitor.h"
 #include "server/push/park.h"
+#include "server/push/push.h"
 #include "server/nodes/remote/ask/forward.h"
 #include "server/nodes/remote/hints/hints.h"
 #include "server/nodes/remote/ask/key_places.h"
@@ -580,6 +581,8 @@ static void pass_stages(struct exec *x, struct entry *e, unsigned modes)
         plan_end(x, e->command);
     if (tracks)
         tracked_after(x, e->command, &p.whole);
+    if (modes & SESSION_TRACKING)
+        push_after_request(x);
     /* A request that waits is executed again, so its client would get this part of the reply twice. */
     if (x->session->parked != PARK_NOT && option_live(x->options, self_check))
         CHECK(x->out->failed || (out_mark(x->out) == mark && x->out->pins_len == pins));

@@ -73,6 +73,11 @@ node_script()
     node_script redis.mjs 3
 }
 
+@test "node-redis, RESP3 and its client-side cache, on three nodes" {
+    serve_cluster
+    passes node "$MODULES/redis.mjs" 3
+}
+
 @test "Valkey GLIDE" {
     node_script glide.mjs
 }

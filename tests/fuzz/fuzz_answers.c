@@ -39,6 +39,7 @@ static const char *const redis_requests[] = {
     "MULTI\r\nMGET a b c\r\nDEL a b\r\nEXEC\r\n",
     "MULTI\r\nDBSIZE\r\nKEYS *\r\nEXEC\r\n",
     "SCAN 0\r\n",
+    "PUBLISH x y\r\n",
 };
 static const char *const memcache_requests[] = {"get a b c\r\n", "get b\r\nget c\r\n", "lease-get a b\r\n",
                                                 "flush_all\r\n"};
@@ -59,7 +60,7 @@ static void receive_calls(struct node *n, struct other_node *o)
 
     channel_receive(&o->link, n);
     while (channel_next_frame(&o->link, &h, &body)) {
-        if (h.kind == PEER_FORGET || o->calls_len == CALLS_MAX)
+        if (h.kind == PEER_FORGET || h.kind == PEER_CONFIRM || o->calls_len == CALLS_MAX)
             continue;
         for (unsigned i = 0; i < o->calls_len; i++)
             HOLDS(o->calls[i].id != h.id); /* rule 7 of link.h */

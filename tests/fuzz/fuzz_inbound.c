@@ -154,15 +154,17 @@ int LLVMFuzzerTestOneInput(const uint8_t *in, size_t len)
 
         if (step.kind == PEER_FORGET) /* the argument is the call */
             h = (struct peer_header){.kind = PEER_FORGET, .id = step.argument};
+        if (step.kind == PEER_CONFIRM) /* the argument counts the invalidations */
+            h = (struct peer_header){.kind = PEER_CONFIRM, .epoch = step.argument};
         if (may_take_long(step.body))
             continue;
         calls[id++] = (struct sent_call){h, step.body, false};
         check_concerns(n.worker, &h, step.body);
         channel_send_frame(&link, &n, &h, step.body);
         check_frames(&n, &link, calls, id);
-        /* Only an answer that waits for the standby comes later. */
+        /* Only an answer that waits for the standby or for a receipt comes later. */
         HOLDS(!inbound_is_question(&h) || calls[id - 1].is_answered || link.is_closed ||
-              (in[0] & SETUP_STANDBY));
+              (in[0] & SETUP_STANDBY) || n.server->receipts.last > 0);
     }
     node_tick(&n);
     check_frames(&n, &link, calls, id);

@@ -14,6 +14,7 @@
 #include "server/command/string/float.h"
 #include "server/journal/core/journal.h"
 #include "server/push/park.h"
+#include "server/push/push.h"
 
 struct wish {
     struct taking taking;
@@ -142,6 +143,7 @@ void take_or_wait(struct exec *x, const struct request *rq, const struct waiting
     if (pop != NULL && pop->answered) {
         out_move(x->out, &x->session->pop->answer);
         x->errors += pop->errors;
+        receipts_await(x->worker, pop->receipt);
         /* The reply is void if the batch that has served it was. */
         if (pop->term < x->worker->routes.term)
             x->worker->routes.term = pop->term;
@@ -206,6 +208,7 @@ static bool serve(const struct exec *by, struct blocked_pop *pop)
         admission_call(&x, pop->command, &pop->request);
     pop->errors = x.errors;
     pop->term = x.worker->routes.term;
+    pop->receipt = push_awaited(x.worker);
     return out_pending(&pop->answer) > 0;
 }
 

@@ -63,8 +63,13 @@ enum taken_what {
 enum move_flags {
     MOVE_PACKS = 1,   /* the donor packs its values */
     MOVE_REFUSED = 2, /* like PEER_NOT_MINE, but final: a repeated question is refused, too */
-    MOVE_RETAINS = 4
+    MOVE_RETAINS = 4,
+    /* The answer could not wait for the invalidations and events of its keys, so their writers must. */
+    MOVE_UNDELIVERED = 8
 };
+
+/* Sets MOVE_UNDELIVERED in an answer to a MOVE with items, which begins at this place. */
+void move_mark_undelivered(struct out *answer, size_t at);
 
 /* ---- the recipient: move_take.c ---- */
 

@@ -390,10 +390,18 @@ static enum peer_status answer_move(struct worker *w, const struct node_question
         if (!out->failed && is_before(news.began, q->began_steady))
             number_put(out->data + begun, (uint64_t)since(q->began_steady, news.began).ms, 4);
         journal_see_all(&w->exec); /* the first answer may still wait for the standby */
+        if (receipts_are_open(&w->server->receipts))
+            move_mark_undelivered(out, begun); /* or for a receipt */
     }
     if (!out->failed && (out->data[begun + MOVE_ANSWER_HEAD - 1] & MOVE_RETAINS))
         number_put(out->data + begun + MOVE_ANSWER_HEAD, q->fence_count, MOVE_FENCE_COUNT);
     return PEER_OK;
+}
+
+void move_mark_undelivered(struct out *answer, size_t at)
+{
+    if (!answer->failed && at + MOVE_ANSWER_HEAD <= answer->len)
+        answer->data[at + MOVE_ANSWER_HEAD - 1] |= MOVE_UNDELIVERED;
 }
 
 enum peer_status move_serve(struct worker *w, const struct node_question *q, struct out *out)

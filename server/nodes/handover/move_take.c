@@ -567,6 +567,7 @@ static bool cut_fence_count(struct worker *w, const struct donor *d, struct slic
 static void store_once(struct worker *w, struct move *m, const struct call_answer *answer, bool is_wrapped)
 {
     struct call_answer inner = *answer;
+    struct receipt *cause = w->receipts.cause;
 
     if (atomic_exchange(&m->is_stored, true))
         return;
@@ -577,6 +578,10 @@ static void store_once(struct worker *w, struct move *m, const struct call_answe
 
         if (flags & MOVE_REFUSED)
             inner.end = CALL_NOT_MINE;
+        if (flags & MOVE_UNDELIVERED)
+            w->receipts.cause = tracked_await_delivery(w, member_of(w, m->donor));
+        if ((flags & MOVE_UNDELIVERED) && m->options.kind != PEER_JOIN) /* a JOIN notes its keys */
+            receipts_note_all_keys(w->server);
         inner.written.ms -= (int64_t)number_get(inner.bytes.data, 4);
         if ((flags & MOVE_PACKS) && m->options.kind == PEER_TAKE)
             store_pack_early(w->server->store); /* as plain values, its items might not fit */
@@ -590,6 +595,7 @@ static void store_once(struct worker *w, struct move *m, const struct call_answe
         mark_uncertain(moves_of(w->server), m->number);
     }
     m->options.store(w, m->options.arg, &inner);
+    w->receipts.cause = cause;
 }
 
 /* Call it after enter(). It leaves the batch. */

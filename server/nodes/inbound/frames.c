@@ -34,6 +34,7 @@
 #include "server/nodes/remote/link/guard_wire.h"
 #include "server/push/park.h"
 #include "server/push/push.h"
+#include "server/push/tracking_peers.h"
 #include "server/request/batch_run.h"
 #include "server/request/dispatch.h"
 #include "server/request/parse.h"
@@ -292,7 +293,7 @@ static enum took take_frame(struct worker *w, struct inbound *inbound, const str
     if (!inbound->proven)
         return inbound_greet(w, inbound, header, body) ? TOOK_OTHER : TOOK_BROKEN;
     if (inbound->ends) {
-        if (header->kind != PEER_FORGET)
+        if (header->kind != PEER_FORGET && header->kind != PEER_CONFIRM)
             inbound_put_status(&w->out, w, header, PEER_CLOSING);
         return TOOK_OTHER;
     }
@@ -307,6 +308,7 @@ static enum took take_frame(struct worker *w, struct inbound *inbound, const str
         if ((request = inbound_find(inbound, header->id)) != NULL)
             end_wait(w, request);
         return TOOK_OTHER;
+    case PEER_CONFIRM: nodes_confirm(w, &inbound->link->session, header->epoch); return TOOK_OTHER;
     case PEER_FEED: /* the link ends for this worker, and goes on in the standby's thread */
         standby_adopt(inbound->link, &inbound->handshake, body);
         return TOOK_BROKEN;

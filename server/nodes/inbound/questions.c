@@ -6,8 +6,10 @@
 #include "server/core/state.h"
 #include "server/net/sending.h"
 #include "server/nodes/control/routes.h"
+#include "server/nodes/handover/move.h"
 #include "server/net/withheld.h"
 #include "server/nodes/remote/link/peer_clock.h"
+#include "server/push/push.h"
 
 void inbound_begin_answer(struct out *out)
 {
@@ -49,20 +51,27 @@ static bool blocks_asking_node(const struct peer_header *asked)
            !(asked->marks & PEER_PART);
 }
 
-/* `fence_count` is the field of struct withheld. */
-static bool hold(struct worker *w, const struct inbound *inbound, const struct peer_header *asked,
-                 size_t mark, size_t pins, uint32_t fence_count)
+/* Returns the receipt for which an answer has to wait, or 0. */
+static uint64_t take_receipt(struct worker *w)
 {
-    uint64_t until = withheld_take_seen(&w->exec);
+    return push_awaited(w) != 0 ? receipts_take_awaited(w) : 0;
+}
 
-    /* A MOVE always checks the term below, because after a lapse, uncommitted items count as committed. */
-    if (until == 0 && fence_count == 0)
-        return true;
-    if (is_committed(w, until) &&
-        (fence_count == 0 || fence_count == atomic_load(&w->server->fence_count) + 1))
+/* `shows_changes`: the answer waits for the standby. `fence_count` is the field of struct withheld. */
+static bool hold(struct worker *w, const struct inbound *inbound, const struct peer_header *asked,
+                 size_t mark, size_t pins, bool shows_changes, uint32_t fence_count)
+{
+    uint64_t receipt = take_receipt(w), until = shows_changes ? withheld_take_seen(&w->exec) : 0;
+    /* A MOVE always checks the term, because after a lapse, uncommitted items count as committed. */
+    bool is_settled = !shows_changes || (until == 0 && fence_count == 0) ||
+                      (is_committed(w, until) &&
+                       (fence_count == 0 || fence_count == atomic_load(&w->server->fence_count) + 1));
+
+    if (is_settled && (receipt == 0 || blocks_asking_node(asked)))
         return true;
     if (!(blocks_asking_node(asked) ? withheld_keep_awaited(inbound->link, mark, pins, until)
-                                    : withheld_keep_answer(inbound->link, mark, pins, until, fence_count)))
+                                    : withheld_keep_answer(inbound->link, mark, pins, is_settled ? 0 : until,
+                                                           receipt, fence_count)))
         return false;
     inbound_put_status(withheld_instead(inbound->link), w, asked, PEER_LOST);
     return true;
@@ -71,7 +80,7 @@ static bool hold(struct worker *w, const struct inbound *inbound, const struct p
 bool inbound_hold(struct worker *w, const struct inbound *inbound, const struct peer_header *asked,
                   size_t mark, size_t pins)
 {
-    return w->server->standby == NULL || hold(w, inbound, asked, mark, pins, 0);
+    return hold(w, inbound, asked, mark, pins, w->server->standby != NULL, 0);
 }
 
 bool inbound_is_late(struct worker *w, const struct peer_header *asked)
@@ -151,7 +160,7 @@ bool inbound_answer_node(struct worker *w, const struct inbound *inbound, const 
                                      .header = header,
                                      .body = body,
                                      .fence_count = atomic_load(&w->server->fence_count)};
-    bool alive = true, may_withhold_move = header->kind == PEER_MOVE && w->server->standby != NULL;
+    bool alive = true, may_withhold_move = header->kind == PEER_MOVE;
     enum peer_status status;
     struct peer_header head;
     struct out *out = &w->out;
@@ -167,9 +176,15 @@ bool inbound_answer_node(struct worker *w, const struct inbound *inbound, const 
     if (kind->in_batch && head.time_ms != 0)
         head.time_ms = (uint32_t)question.began_steady.ms;
     put_head(out, mark, pinned, &head, status);
-    if (kind->waits_for_changes && w->server->standby != NULL)
-        alive =
-            hold(w, inbound, header, mark, pins, header->kind == PEER_MOVE ? question.fence_count + 1 : 0);
+    if (kind->in_batch) {
+        /* The other node may serve keys that have been here. It must not overtake the messages about them. */
+        receipts_await(w, w->server->receipts.of_all_keys);
+        /* A script cannot wait for them, because it stops the workers that may have to confirm them. */
+        if (header->kind == PEER_MOVE && (header->flags & PEER_AWAITED) && take_receipt(w) != 0)
+            move_mark_undelivered(out, mark + INBOUND_ANSWER_HEAD);
+        alive = hold(w, inbound, header, mark, pins, kind->waits_for_changes && w->server->standby != NULL,
+                     header->kind == PEER_MOVE ? question.fence_count + 1 : 0);
+    }
     if (inbound->link->unsent_move == MOVE_UNFINISHED)
         conn_set_unsent_move(inbound->link, out_pending(&inbound->link->pending) + out_pending(out));
     if (may_withhold_move)

@@ -357,16 +357,22 @@ uint64_t peer_counts_confirmed(const struct peer_counts *c)
 
 /* ---- the counts of its peers ---- */
 
+static uint64_t count_at(const struct peer *p, enum count_kind kind, struct slice name, bool with_patterns)
+{
+    uint64_t sum = table_get(&p->table, kind, name);
+
+    for (const struct count *n = p->table.of[COUNT_PATTERN]; with_patterns && n != NULL; n = n->hh.next)
+        sum += glob_matches(name_of(n), name) ? n->count : 0;
+    return sum;
+}
+
 static uint64_t add_up(struct peer_counts *c, enum count_kind kind, struct slice name, bool with_patterns)
 {
     uint64_t sum = 0;
 
     pthread_rwlock_rdlock(&c->lock);
-    for (const struct peer *p = c->peers; p != NULL; p = p->hh.next) {
-        sum += table_get(&p->table, kind, name);
-        for (const struct count *n = p->table.of[COUNT_PATTERN]; with_patterns && n != NULL; n = n->hh.next)
-            sum += glob_matches(name_of(n), name) ? n->count : 0;
-    }
+    for (const struct peer *p = c->peers; p != NULL; p = p->hh.next)
+        sum += count_at(p, kind, name, with_patterns);
     pthread_rwlock_unlock(&c->lock);
     return sum;
 }
@@ -379,6 +385,18 @@ uint64_t peer_counts_sum(struct peer_counts *c, enum count_kind kind, struct sli
 uint64_t peer_counts_receivers(struct peer_counts *c, enum count_kind kind, struct slice name)
 {
     return add_up(c, kind, name, kind == COUNT_CHANNEL);
+}
+
+bool peer_counts_has_receiver(struct peer_counts *c, const struct node_id *peer, enum count_kind kind,
+                              struct slice name)
+{
+    const struct peer *p;
+    bool has_some;
+
+    pthread_rwlock_rdlock(&c->lock);
+    has_some = (p = find_peer(c, peer)) != NULL && count_at(p, kind, name, kind == COUNT_CHANNEL) > 0;
+    pthread_rwlock_unlock(&c->lock);
+    return has_some;
 }
 
 void peer_counts_list(struct peer_counts *c, enum count_kind kind, struct slice pattern, struct out *to)

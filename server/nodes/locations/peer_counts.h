@@ -1,6 +1,6 @@
 /* peer_counts.h - how many subscribers the other nodes have, and which of their databases have keys.
  *
- * Each node replicates its counts to all others, so PUBLISH can add them up without waiting for a reply. It
+ * Each node replicates its counts to all others, so PUBLISH knows them without asking. It
  * sends each peer a *stream* of records: first one for each of its counts, and then one for each change. If
  * the peer has lost its place, or is far behind, a new stream replaces the old one. This module has no
  * network: remote/news/count_news.h carries its messages.
@@ -48,6 +48,9 @@ uint64_t peer_counts_confirmed(const struct peer_counts *counts);
 uint64_t peer_counts_sum(struct peer_counts *counts, enum count_kind kind, struct slice name);
 /* The same, but for COUNT_CHANNEL it includes the patterns that match. */
 uint64_t peer_counts_receivers(struct peer_counts *counts, enum count_kind kind, struct slice name);
+/* Returns true if this peer has one of these receivers. */
+bool peer_counts_has_receiver(struct peer_counts *counts, const struct node_id *peer, enum count_kind kind,
+                              struct slice name);
 /* Appends the names that match as an array in RESP. A name appears once for each peer that has it. */
 void peer_counts_list(struct peer_counts *counts, enum count_kind kind, struct slice pattern, struct out *to);
 /* The sizes of databases change too often to be replicated. So the first function asks for them, and returns

@@ -93,7 +93,13 @@ await life(
     same('asked', await cached.get('near'), '1');
     same('from the copy', await cached.get('near'), '1');
     await r.set('near', '2');
-    await eventually('the copy was taken back', async () => (await cached.get('near')) === '2');
+    await cached.ping();
+    same('the copy was taken back before the next reply', await cached.get('near'), '2');
+    for (let i = 0; i < 500; i++) {
+      await cached.get(`own:${i % 50}`);
+      await cached.set(`own:${i % 50}`, `${i}`);
+      same('it reads its own write', await cached.get(`own:${i % 50}`), `${i}`);
+    }
     await cached.close();
   },
   async function askingTheNode() {

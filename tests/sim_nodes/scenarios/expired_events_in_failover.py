@@ -4,6 +4,7 @@ Most keys live on, so the holder would normally look for expired ones less and l
 import collections
 
 from machine import now, sleep
+from scenarios.common.events import Listener
 
 SETUP = {"options": {"keep": "kept:*", "standby": "kept", "notify-keyspace-events": "Ex", "cluster-lease-ms": 6000}}
 KEYS, LIVING, GAP, FIRST = 150, 3000, 0.1, 1
@@ -14,8 +15,7 @@ def play(s):
     tag = s.key_of(3)
     every = ["kept:{%s}%d" % (tag, n) for n in range(KEYS + LIVING)]
     keys, living = every[:KEYS], every[KEYS:]
-    listener = s.client(1)
-    listener("SUBSCRIBE", "__keyevent@0__:expired")
+    listener = Listener(s, 1, "__keyevent@0__:expired")
     sleep(1)
     begin = now()
     s.pipeline(1, [["SET", key, 1, "PX", int(1000 * (FIRST + n * GAP))] for n, key in enumerate(keys)])
@@ -26,8 +26,7 @@ def play(s):
     s.until_agreed(1, 2)
     assert now() - crash > 4, "no key has expired in the replica"
     sleep(max(0, begin + FIRST + KEYS * GAP - now()) + 1)
-    listener.send(["PING"])
-    events = collections.Counter(message[2] for message in iter(listener.receive, ["pong", ""]))
+    events = collections.Counter(listener.heard())
     assert set(events) == set(keys), "%d events are missing" % len(set(keys) - set(events))
     twice = [begin + FIRST + n * GAP - crash for n, key in enumerate(keys) if events[key] > 1]
     assert all(-2 < time <= 0 for time in twice), twice

@@ -1,5 +1,5 @@
-"""Large values fill the link to a node. A message for a subscriber at that node is not lost, but the room for
-messages has a limit, too."""
+"""Large values fill the link to a node. A message for a subscriber at that node is not lost. But the room for
+messages has a limit, too, and beyond it the subscriber is disconnected."""
 from machine import sleep
 
 SETUP = {"nodes": 2, "options": {"cluster-link-buffer": "64kb"}}
@@ -18,11 +18,8 @@ def play(s):
     assert s.info(1, "cluster_call_refused") > 0
     assert s.info(1, "cluster_gather_publish_lost") == 0
     assert subscriber.receive() == ["message", "news", "hello"]
-    s.configure(1, "cluster-forward-timeout", 50)  # messages that have timed out are still in the buffer
     with s.frozen(2):
-        for _ in range(8):
-            s.pipeline(1, [["PUBLISH", "news", "x" * 10000]] * 40)
-            sleep(0.06)
-            refused = s.info(1, "cluster_call_refused")
-        s.ask(1, "PUBLISH", "news", "x" * 10000)
-        assert s.info(1, "cluster_call_refused") > refused
+        s.pipeline(1, [["PUBLISH", "news", "x" * 10000]] * 40)
+    assert s.info(1, "cluster_gather_publish_lost") > 0
+    subscriber.rest()
+    assert s.info(2, "subscribers_closed") == 1

@@ -1,5 +1,7 @@
-"""As soon as SUBSCRIBE or UNSUBSCRIBE has its reply, all nodes count the change, in each form of request. PUBLISH waits for
-no other node, and the counts recover after a partition, a crash and a restart."""
+"""As soon as SUBSCRIBE or UNSUBSCRIBE has its reply, all nodes count the change, in each form of request. The counts recover
+after a partition, a crash and a restart."""
+from machine import sleep
+
 SETUP = {"latency": 0.01, "workers": 2}
 CALL = "return redis.call(unpack(ARGV))"
 
@@ -10,6 +12,10 @@ def expect(s, reply, *words):
         assert s.ask(k, *words) == reply
         assert s.ask(k, "EVAL", CALL, 1, key, *words) == reply
         assert s.pipeline(k, [["MULTI"], ["GET", key], words, ["EXEC"]])[-1] == [None, reply]
+
+
+def expect_soon(s, count):
+    s.until(lambda: [s.ask(k, "PUBLISH", "late", "x") for k in (1, 2, 3)] == [count] * 3, 2)
 
 
 def play(s):
@@ -31,15 +37,22 @@ def play(s):
     expect(s, 1, "PUBSUB", "NUMPAT")
     assert s.cluster_client(1)("PUBLISH", "news", "x") == 2
 
-    late = s.client(3)
     with s.cut([3]):
-        with s.within(0.5):
+        with s.within(0.3):
             assert publisher("PUBLISH", "news", "x") == 6
-            late("SUBSCRIBE", "news")
-        s.until(lambda: publisher("PUBLISH", "news", "x") == 4)
+        s.until(lambda: [s.ask(k, "PUBLISH", "news", "x") for k in (1, 2, 3)] == [0] * 3)  # all have missed messages
+        sleep(0.1)
+        with s.within(0.5):
+            subscribers = [s.client(k) for k in (1, 2, 3)]
+            for subscriber in subscribers:
+                subscriber.send(["SUBSCRIBE", "late"])
+            assert [subscriber.receive() for subscriber in subscribers] == [["subscribe", "late", 1]] * 3
     s.until_agreed()
-    s.until(lambda: [s.ask(k, "PUBLISH", "news", "x") for k in (1, 2, 3)] == [7] * 3, 2)
+    expect_soon(s, 3)
     s.nodes.kill(2)
     s.start(2)
     s.until_agreed()
-    s.until(lambda: [s.ask(k, "PUBLISH", "news", "x") for k in (1, 2, 3)] == [5] * 3, 2)
+    expect_soon(s, 0)
+    subscribers[0] = s.client(1)
+    subscribers[0]("SUBSCRIBE", "late")
+    expect_soon(s, 1)

@@ -343,7 +343,9 @@ static void nodes_send_messages(void **state)
 
     (void)state;
     assert_string_equal(call(&p, PEER_CALL_IN, PEER_RESP2, ticket, sizeof ticket), "");
-    assert_string_equal(call(&p, PEER_CALL_IN, PEER_RESP2, ticket, 1), "status 1"); /* PEER_NOT_MINE */
+    assert_string_equal(call(&p, PEER_CALL_IN, PEER_RESP2, ticket, 1), "status 1");   /* PEER_NOT_MINE */
+    assert_string_equal(call(&p, PEER_STREAM, PEER_RESP2, ticket, 8), "status 2");    /* too short */
+    assert_string_equal(call(&p, PEER_DELIVERED, PEER_RESP2, ticket, 0), "status 1"); /* no member */
     assert_string_equal(call(&p, (enum peer_kind)255, PEER_RESP2, ticket, sizeof ticket), "hung up");
     close(p.fd);
 }

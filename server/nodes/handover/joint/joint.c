@@ -366,6 +366,8 @@ static void take_in(struct worker *w, void *arg, const struct call_answer *answe
                     joint_keys_guest(j, db, name, &q->to, &q->sent) == GUEST_COMES;
         uint64_t host = here && wire_item.trip.is_noted ? q->host : 0;
 
+        if (here && w->receipts.cause != NULL) /* see MOVE_UNDELIVERED */
+            receipts_note_key(w, name);
         if (here)
             joint_take_loads(w, q, &key, &wire_item.trip, answer->written);
         if (here)

@@ -1,6 +1,7 @@
 #include "server/nodes/remote/copies/tracked.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "protocol/cut.h"
 #include "server/core/batch.h"
@@ -15,7 +16,10 @@
 #include "server/push/tracking.h"
 #include "server/nodes/remote/link/link.h"
 
-enum { QUESTIONS = 4 /* number of questions in each cluster-lease-ms */ };
+enum {
+    QUESTIONS = 4, /* number of questions in each cluster-lease-ms, and in each tracking lease */
+    LEASE_MS = RECEIPTS_WAIT_MS - 2 /* clocks are rounded, and drift apart */
+};
 
 /* ---- requests ---- */
 
@@ -211,6 +215,127 @@ uint8_t tracked_flags(const struct exec *x, const struct session *s)
            (push->tracking.noloop ? PEER_NOLOOP : 0);
 }
 
+/* ---- tracking leases ---- */
+
+static bool has_lease(const struct link *l)
+{
+    return l->tracks && link_is_up(l) && link_takes(l, PEER_CONFIRM);
+}
+
+/* Returns true if all living nodes report the changes for the prefixes that worker 0 has sent last. */
+static bool are_prefixes_known(struct links *links)
+{
+    const struct routes *r = links->worker->routes.routes;
+
+    for (uint16_t i = 0; r != NULL && i < r->view->member_count; i++) {
+        const struct link *l = i != r->self && view_lives(r->view, i) ? links_find(links, i) : NULL;
+
+        if (i != r->self && view_lives(r->view, i) && (l == NULL || l->prefixes != links->tracked.prefixes))
+            return false;
+    }
+    return true;
+}
+
+/* Tells all workers when the first lease of these links ends. */
+static void show_leases(struct links *links)
+{
+    int64_t first_ms = 0;
+
+    for (const struct link *l = links->by_node; l != NULL; l = l->hh.next) {
+        if (has_lease(l) && (first_ms == 0 || l->lease_until.ms < first_ms))
+            first_ms = l->lease_until.ms;
+    }
+    links->worker->inbox.tracks_until_ms = first_ms;
+    if (links->tracked.prefixes != 0)
+        tracking_wide_confirm(links->worker->server->tracking,
+                              are_prefixes_known(links) ? links->tracked.prefixes : 0);
+}
+
+/* Confirms the invalidations that the clients have. */
+static void send_confirm(struct link *l)
+{
+    struct peer_header h = {.kind = PEER_CONFIRM,
+                            .epoch =
+                                l->unconfirmed != NULL ? l->unconfirmed->position - 1 : l->invalid_frames};
+
+    out_commit(&l->out, peer_put_header(out_room(&l->out, PEER_HEADER), &h, 0));
+    link_touch(l);
+}
+
+/* No client has a copy from this link yet, so the lease needs no answer to begin. */
+static void begin_lease(struct link *l)
+{
+    if (!has_lease(l))
+        return;
+    l->lease_until = after(clock_steady(), (span){LEASE_MS});
+    send_confirm(l);
+    show_leases(l->links);
+}
+
+static bool is_first_delivered(const struct link *l)
+{
+    return l->unconfirmed != NULL && l->unconfirmed->receipt->pins == 1;
+}
+
+static void confirm_delivered(struct links *links)
+{
+    links->tracked.confirms = false;
+    for (struct link *l = links->by_node; l != NULL; l = l->hh.next) {
+        bool some = is_first_delivered(l);
+
+        while (is_first_delivered(l))
+            receipts_release(&l->unconfirmed, l->unconfirmed->position);
+        if (some)
+            send_confirm(l);
+        links->tracked.confirms |= l->unconfirmed != NULL;
+    }
+}
+
+void tracked_up(struct link *l)
+{
+    begin_lease(l);
+}
+
+void tracked_down(struct link *l)
+{
+    tracked_lost(l);
+    receipts_release(&l->unconfirmed, UINT64_MAX);
+    l->invalid_frames = 0;
+}
+
+/* ---- keys that have come ahead of their invalidations ---- */
+
+struct delivery {
+    struct worker *worker;
+    uint64_t receipt;
+};
+
+static void on_delivered(void *arg, struct call *call, const struct call_answer *answer)
+{
+    struct delivery *d = arg;
+
+    (void)call;
+    if (answer->end == CALL_ANSWERED)
+        nodes_close_receipt(d->worker, d->receipt);
+    free(d);
+}
+
+/* Without an answer, the receipt lasts as long as the member's tracking leases. */
+struct receipt *tracked_await_delivery(struct worker *w, uint16_t member)
+{
+    struct receipt *r = nodes_open_receipt(w);
+    struct call_options o = {
+        .kind = PEER_DELIVERED, .max_wait_ms = RECEIPTS_WAIT_MS, .overfills = true, .done = on_delivered};
+    struct delivery *d;
+
+    if (r == NULL || member == NOBODY || (o.arg = d = malloc(sizeof *d)) == NULL)
+        return r;
+    *d = (struct delivery){w, r->number};
+    if (call_message(w, member, slice_of(""), &o) == NULL)
+        free(d);
+    return r;
+}
+
 /* ---- invalidations ---- */
 
 static bool take_names(struct slice keys, struct slice **names, size_t *count)
@@ -242,6 +367,8 @@ void tracked_begin(struct link *l)
     l->tracks = l->links->tracked.watch = true;
     l->watched = w->steady;
     l->heard_until = after(w->steady, (span){option_live(w->exec.options, cluster_lease_ms)});
+    l->links->tracked.look_at = w->steady;
+    begin_lease(l);
 }
 
 void tracked_rely_on(struct worker *w, uint16_t home)
@@ -262,6 +389,12 @@ bool tracked_heard(struct link *l, struct slice body)
     bool valid = true;
 
     l->links->tracked.heard++;
+    l->invalid_frames++;
+    if (link_takes(l, PEER_CONFIRM)) {
+        w->receipts.cause = receipt_new_watched(w);
+        receipts_hold(&l->unconfirmed, w->receipts.cause, l->invalid_frames, (instant){0});
+        l->links->tracked.confirms = true;
+    }
     for (unsigned i = 0; i < 8; i++)
         writer |= (uint64_t)body.data[1 + i] << 8 * i;
     if (writer != 0)
@@ -276,6 +409,7 @@ bool tracked_heard(struct link *l, struct slice body)
         for (size_t i = 0; i < count; i++)
             tracking_heard(w->server, names[i], writer);
     free(names);
+    receipt_unpin(&w->receipts.cause);
     push_flush(w);
     return valid;
 }
@@ -288,6 +422,7 @@ void tracked_lost(struct link *l)
     l->prefixes = 0;
     counter_add(l->links->worker->exec.counters, tracking_links_lost, 1);
     all_invalid(l->links);
+    show_leases(l->links);
 }
 
 /* ---- making sure that no invalidation is missed ---- */
@@ -306,14 +441,15 @@ static void on_answer(void *arg, struct call *call, const struct call_answer *an
     for (unsigned i = 0; i < 4; i++)
         ms |= (int64_t)answer->bytes.data[i] << 8 * i;
     l->heard_until = after(l->watched, (span){ms});
-    if (l->prefixes == l->prefixes_asked)
-        return;
     /* The other node did not report changes before it knew the prefixes. */
+    if (l->prefixes != l->prefixes_asked && l->names) {
+        l->tracks = true;
+        all_invalid(l->links);
+    }
     l->prefixes = l->prefixes_asked;
-    if (!l->names)
-        return;
-    l->tracks = true;
-    all_invalid(l->links);
+    if (is_before(l->lease_until, after(l->watched, (span){LEASE_MS})))
+        l->lease_until = after(l->watched, (span){LEASE_MS});
+    show_leases(l->links);
 }
 
 static bool names_some(const struct blob *prefixes)
@@ -335,6 +471,8 @@ static void ask(struct links *links, struct link *l, uint16_t member, uint64_t v
         return;
     if (prefixes != NULL)
         l->names = names_some(prefixes);
+    if (!l->tracks && link_takes(l, PEER_CONFIRM))
+        send_confirm(l); /* so that the question begins a lease */
     l->prefixes_asked = version;
     l->watched = w->steady;
     l->watching = call_message(w, member,
@@ -360,11 +498,15 @@ static void expire_untracked_copies(struct worker *w, struct link *l)
     l->unheard_until = after(w->steady, (span){option_live(w->exec.options, cluster_lease_ms)});
 }
 
+static span question_pause(const struct worker *w)
+{
+    return (span){MIN(option_live(w->exec.options, cluster_lease_ms), LEASE_MS) / QUESTIONS};
+}
+
 /* Checks one link. Returns true if it must be checked again later. */
 static bool look_at(struct links *links, struct link *l, uint16_t member, uint64_t version)
 {
     struct worker *w = links->worker;
-    span pause = {option_live(w->exec.options, cluster_lease_ms) / QUESTIONS};
 
     if (l->tracks && !tracking_is_used(w->server->tracking))
         l->tracks = false; /* no client needs invalidations */
@@ -377,7 +519,7 @@ static bool look_at(struct links *links, struct link *l, uint16_t member, uint64
     if (!l->tracks && version == l->prefixes)
         return false;
     if (l->state == LINK_UP && !l->watching &&
-        (version != l->prefixes || !is_before(w->steady, after(l->watched, pause))))
+        (version != l->prefixes || since(w->steady, l->watched).ms >= question_pause(w).ms / 2))
         ask(links, l, member, version);
     return true;
 }
@@ -390,10 +532,11 @@ void tracked_turn(struct links *links)
     bool news = routes != NULL && (version != links->tracked.prefixes ||
                                    (version != 0 && routes->version != links->tracked.followed_by));
 
+    if (links->tracked.confirms)
+        confirm_delivered(links);
     if (routes == NULL || (!news && (!links->tracked.watch || is_before(w->steady, links->tracked.look_at))))
         return;
-    links->tracked.look_at =
-        after(w->steady, (span){option_live(w->exec.options, cluster_lease_ms) / QUESTIONS / 4});
+    links->tracked.look_at = after(w->steady, question_pause(w));
     links->tracked.prefixes = version;
     links->tracked.followed_by = routes->version;
     links->tracked.watch = false;
@@ -405,4 +548,7 @@ void tracked_turn(struct links *links)
         if ((l = version != 0 ? links_to(links, i) : links_find(links, i)) != NULL)
             links->tracked.watch |= look_at(links, l, i, version);
     }
+    show_leases(links);
+    timers_wake_at(&w->timers, &links->tracked.timer,
+                   links->tracked.watch ? links->tracked.look_at : (instant){0});
 }

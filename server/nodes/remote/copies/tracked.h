@@ -15,13 +15,17 @@
  * 4. For each link that is used for tracking, this node asks the other one four times in cluster-lease-ms
  *    whether it still tracks. If the link ends, or if the time in the last answer has passed, all keys
  *    become invalid. So no client keeps a copy longer than the holder may serve the key. This is
- *    repeated while a node has not confirmed the prefixes. */
+ *    repeated while a node has not confirmed the prefixes.
+ * 5. Writers at the other node wait until this one confirms that its clients have the invalidations. This
+ *    needs a much shorter lease (push/tracking_peers.h), so the questions of rule 4 come more often. */
 #ifndef CORRAL_TRACKED_H
 #define CORRAL_TRACKED_H
 
+#include "server/base/timers.h"
 #include "server/core/command.h"
 
 struct asked;
+struct receipt;
 struct link;
 struct links;
 
@@ -50,6 +54,12 @@ void tracked_rely_on(struct worker *worker, uint16_t home);
 bool tracked_heard(struct link *link, struct slice body);
 /* No more invalidations will arrive on this link. */
 void tracked_lost(struct link *link);
+/* The connection of this link has been made, or has ended. */
+void tracked_up(struct link *link);
+void tracked_down(struct link *link);
+/* Returns a receipt that stays open until the messages that the member has sent so far have arrived, or NULL
+ * if memory is short. The caller gets no pin. */
+struct receipt *tracked_await_delivery(struct worker *worker, uint16_t member);
 /* Call it in each turn of the worker. */
 void tracked_turn(struct links *links);
 
@@ -59,6 +69,8 @@ struct tracked_state {
     uint64_t prefixes, followed_by; /* versions of the prefixes and of the routes at the last check */
     bool watch;                     /* some links had to be asked at the last check */
     instant look_at;
+    struct timer timer; /* wakes the worker then */
+    bool confirms;      /* some links have unconfirmed invalidations */
 };
 
 #endif

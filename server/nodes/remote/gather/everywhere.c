@@ -12,7 +12,6 @@
 #include "server/command/memcache/memcache.h"
 #include "server/command/scan/scan_words.h"
 #include "server/nodes/remote/gather/gather.h"
-#include "server/nodes/remote/link/notice.h"
 
 enum { CURSOR_BITS = STORE_CURSOR_BITS }; /* size of a node's own cursor */
 
@@ -508,18 +507,4 @@ void everywhere_put_keys(struct exec *x)
             ask_put(g->parts[i], left, x->out);
     }
     gather_end(x->session);
-}
-
-/* ---- PUBLISH ---- */
-
-void everywhere_tell(struct exec *x, const struct request *rq)
-{
-    const struct routes *routes = routes_of(x);
-
-    if (routes == NULL || (x->asked != NULL && (x->asked->header.flags & PEER_LOCAL)))
-        return; /* the asking node tells the others itself */
-    for (uint16_t i = 0; i < routes->view->member_count; i++) {
-        if (i != routes->self && view_lives(routes->view, i))
-            notice_request(x->worker, i, rq);
-    }
 }

@@ -66,9 +66,6 @@ void everywhere_put_keys(struct exec *x);
 bool everywhere_answer(const struct exec *x, uint32_t i, struct slice *answer);
 void everywhere_forget(struct exec *x);
 
-/* For PUBLISH and SPUBLISH: sends the message to all other nodes. */
-void everywhere_tell(struct exec *x, const struct request *rq);
-
 /* For SCAN 0: replaces the reply of this node by that of the whole cluster. Returns false, and writes no
  * reply, if the first node has not replied. */
 bool everywhere_merge_scans(struct exec *x, const struct gather *g);

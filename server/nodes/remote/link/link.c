@@ -50,7 +50,7 @@ void link_take_down(struct link *l)
 
     l->links->gone -= l->gone;
     l->gone = false;
-    tracked_lost(l);
+    tracked_down(l);
 
     tls_free(&l->seal);
     if (l->fd >= 0) {

@@ -34,6 +34,7 @@
 #include "server/nodes/remote/news/event_news.h"
 #include "server/nodes/remote/copies/lend.h"
 #include "server/nodes/remote/news/script_text.h"
+#include "server/nodes/remote/news/stream_news.h"
 #include "server/nodes/remote/copies/tracked.h"
 #include "server/nodes/remote/link/call.h"
 #include "server/nodes/remote/link/handshake.h"
@@ -164,7 +165,10 @@ struct link {
     uint64_t prefixes, prefixes_asked;
     /* when the last question was sent; until when no invalidation can be missed */
     instant watched, heard_until;
-    instant unheard_until; /* while the prefixes are not confirmed: when all keys become invalid again */
+    instant unheard_until;   /* while the prefixes are not confirmed: when all keys become invalid again */
+    instant lease_until;     /* the end of its tracking lease; push/tracking_peers.h */
+    uint64_t invalid_frames; /* how many have arrived over this connection */
+    struct held_receipt *unconfirmed; /* those that are still on their way to the clients */
 };
 
 /* Returns true if the other node has announced these bits of enum peer_knows. `link` may be NULL. */
@@ -223,6 +227,7 @@ struct links {
     struct near *near;      /* for near.c; NULL until it is needed */
     struct lend_state lend;
     struct event_news_state news;
+    struct stream_news_state streams;
     struct tracked_state tracked;
     struct script_text_state scripts;
     /* These two belong to higher layers, so the worker creates and frees them. */

@@ -142,6 +142,7 @@ static void on_up(struct link *l)
     l->retry_ms = 0;
     l->down_since_ms = 0;
     calls_stamp(l);
+    tracked_up(l);
     timers_cancel(&w->timers, &l->timer);
     counter_add(w->exec.counters, link_made, 1);
     calls_expire(l); /* sets the timer for the calls that have waited for the link */

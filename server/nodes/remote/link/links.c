@@ -154,6 +154,8 @@ void links_free(struct links **links)
         l->tracks = false; /* no client is left that needs invalidations */
         forget(l);
     }
+    timers_cancel(&all->worker->timers, &all->tracked.timer);
+    timers_cancel(&all->worker->timers, &all->streams.timer);
     calls_end_orphans(all);
     calls_end_unsent(all);
     put_back_free(all);
@@ -340,6 +342,8 @@ void links_turn(struct links *links)
         notices_turn(links);
     tracked_turn(links);
     event_news_turn(links);
+    if (w->index == 0)
+        stream_news_turn(links);
     count_news_turn(w);
     calls_end_unsent(links);
     if (links->taken != NULL)

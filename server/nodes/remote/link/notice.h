@@ -1,4 +1,5 @@
-/* notice.h - published messages and keyspace events for another node. No client waits for their answers.
+/* notice.h - published messages and keyspace events for a node of 0.4.0, which knows no streams
+ * (push/peer_streams.h). No client waits for their answers.
  *
  * A notice is sent once. If that fails, it is lost, and counts in gather_publish_lost. The exception is a
  * link that is being replaced (rule 5 of link.h): the notices that it has not delivered go over the next

@@ -1,105 +1,16 @@
 #include "server/nodes/remote/news/event_news.h"
 
-#include <string.h>
-
-#include "protocol/cut.h"
-#include "protocol/resp.h"
 #include "server/core/state.h"
 #include "server/nodes/control/routes.h"
 #include "server/push/event_interest.h"
 #include "server/nodes/remote/link/call.h"
 #include "server/nodes/remote/link/link.h"
-#include "server/nodes/remote/link/notice.h"
 
 enum {
     REPEAT_MS = 10 * 1000, /* how often the wishes are sent if nothing changes */
     RETRY_MS = 50,         /* the same, while a node has not answered */
     MAX_WAIT_MS = 1000
 };
-
-/* ---- events ---- */
-
-/* One event for one node, as event_interest_look() has written it. */
-struct event {
-    uint64_t mark;
-    struct slice words; /* the channel and the message */
-};
-
-static bool next_event(struct slice *left, struct event *e)
-{
-    struct slice word;
-
-    if (left->len < sizeof e->mark)
-        return false;
-    memcpy(&e->mark, left->data, sizeof e->mark);
-    left->data += sizeof e->mark;
-    left->len -= sizeof e->mark;
-    e->words = *left;
-    if (!cut_reply(left, &word) || !cut_reply(left, &word))
-        return false;
-    e->words.len -= left->len;
-    return true;
-}
-
-static uint16_t member_of(const struct view *view, uint64_t mark)
-{
-    for (uint16_t i = 0; i < view->member_count; i++)
-        if (node_id_mark(&view->members[i].id) == mark)
-            return view_lives(view, i) ? i : NOBODY;
-    return NOBODY;
-}
-
-/* Sends all events for the node of the first one. Leaves the others in `happened`. */
-static void send_first(struct worker *w, struct out *happened, struct out *body)
-{
-    struct slice left = {happened->data, happened->len};
-    uint64_t mark = 0;
-    struct event e;
-    size_t n = 0, rest = 0;
-    uint16_t to;
-
-    out_clear(body, SIZE_MAX);
-    while (next_event(&left, &e)) {
-        if (n == 0)
-            mark = e.mark;
-        if (e.mark == mark) {
-            out_append(body, e.words.data, e.words.len);
-            n++;
-            continue;
-        }
-        memmove(happened->data + rest, e.words.data - sizeof e.mark, e.words.len + sizeof e.mark);
-        rest += e.words.len + sizeof e.mark;
-    }
-    happened->len = rest;
-    to = member_of(w->routes.routes->view, mark);
-    if (to == NOBODY) {
-        event_interest_forget(w->server, mark);
-    } else if (n > 0 && !body->failed) {
-        struct out message = {0};
-
-        out_append(&message, &(uint8_t){NEWS_EVENTS}, 1);
-        out_commit(&message, resp_put_array(out_room(&message, RESP_HEADER_MAX), 2 * n));
-        out_append(&message, body->data, body->len);
-        if (message.failed)
-            counter_add(w->exec.counters, gather_publish_lost, 1);
-        else
-            notice_message(w, to, PEER_EVENTS, (struct slice){message.data, message.len});
-        out_free(&message);
-    }
-}
-
-void event_news_send(struct links *links)
-{
-    struct worker *w = links->worker;
-    struct out body = {0};
-
-    while (w->happened.len > 0 && w->routes.routes != NULL)
-        send_first(w, &w->happened, &body);
-    out_clear(&w->happened, 64 * 1024);
-    out_free(&body);
-}
-
-/* ---- wishes ---- */
 
 static void try_again(struct links *links)
 {
