@@ -5,8 +5,6 @@ import unittest
 from history import OK, Operation
 from tracking_history import PING, check
 
-LIMIT = 3
-
 
 def history(text):
     """Each line is `KIND key value begin-end [outcome]`; - is none. `PING - - begin-end` stands for many in this time."""
@@ -23,10 +21,10 @@ def history(text):
 
 class Tracking(unittest.TestCase):
     def right(self, text):
-        self.assertEqual([], check(history(text), LIMIT))
+        self.assertEqual([], check(history(text)))
 
     def wrong(self, text):
-        self.assertEqual(["k"], [v.key for v in check(history(text), LIMIT)])
+        self.assertEqual(["k"], [v.key for v in check(history(text))])
 
     def test_a_copy_that_is_not_old(self):
         self.right("WRITE k a 1-2\nREAD k a 3-4\nWRITE other b 5-6\nPING - - 7-20")
@@ -52,11 +50,12 @@ class Tracking(unittest.TestCase):
         self.right("WRITE k - 1-2\nWRITE k b 3-4\nREAD k - 5-6\nPING - - 7-20")
 
     def test_an_invalidation_that_comes_too_late(self):
-        self.right("READ k a 1-2\nWRITE k b 3-4\nPING - - 4-6\nDROP k - 6-6\nPING - - 6-20")
-        self.wrong("READ k a 1-2\nWRITE k b 3-4\nPING - - 4-8\nDROP k - 8-8")
+        self.right("READ k a 1-2\nWRITE k b 3-4\nREAD other c 3-5\nDROP k - 6-6\nPING - - 6-20")
+        self.wrong("READ k a 1-2\nWRITE k b 3-4\nPING - - 5-5\nDROP k - 5-5")
 
-    def test_the_time_of_a_frozen_node_does_not_count(self):
-        self.right("READ k a 1-2\nWRITE k b 3-4\nPING - - 4-5\nPING - - 60-61\nDROP - - 61-61")
+    def test_a_frozen_node_sends_it_before_its_next_reply(self):
+        self.right("READ k a 1-2\nWRITE k b 3-4\nDROP - - 60-60\nPING - - 60-61")
+        self.wrong("READ k a 1-2\nWRITE k b 3-4\nPING - - 60-61\nDROP - - 61-61")
 
 
 if __name__ == "__main__":

@@ -12,9 +12,10 @@ from workload import Client, Gone, Workload, tally
 
 KEYS = 40      # of each client
 PAUSE = 0.04   # seconds at most between two steps of a client
-MARGIN = 1     # seconds that an invalidation may take in addition to cluster-lease-ms
 STAY = 20      # seconds that a client stays at one node on average
 SCRIPT = "return redis.call('GET', KEYS[1])"
+# After its first write, this script cannot wait for the second key in the usual way.
+LATE_WRITE = "redis.call('SET', KEYS[1], 1) return redis.call(unpack(ARGV))"
 
 # For each kind of client: the options of CLIENT TRACKING, and the requests with which it reads a key.
 WAYS = {
@@ -22,6 +23,7 @@ WAYS = {
     "multi": (["OPTIN"], lambda key: [["CLIENT", "CACHING", "YES"], ["MULTI"], ["PTTL", key], ["GET", key], ["EXEC"]]),  # rueidis
     "script": (["OPTOUT"], lambda key: [["EVAL", SCRIPT, 1, key]]),
     "joint": ([], lambda key: [["EVAL", SCRIPT, 2, key, key + ":other"]]),
+    "undeclared": ([], lambda key: [["GET", key]]),
     "bcast": (["BCAST", "PREFIX", "tracked:bcast:"], lambda key: [["GET", key]]),
 }
 
@@ -82,8 +84,9 @@ class Tracker:
         """Sends a write, and returns a function that waits for its reply."""
         self.written += 1
         begin, value = now(), None if self.random.random() < 0.05 else str(self.written)
+        words = ["DEL", key] if value is None else ["SET", key, value]
         try:
-            self.writer.send(["DEL", key] if value is None else ["SET", key, value])
+            self.writer.send(["EVAL", LATE_WRITE, 1, key + ":first", *words] if self.way == "undeclared" else words)
         except Gone:
             return lambda: None
         return lambda: self.history.append(
@@ -104,14 +107,13 @@ class Tracking(Workload):
 
     def __init__(self, *scene):
         super().__init__(*scene)
-        self.limit = int(self.client()("CONFIG", "GET", "cluster-lease-ms")[1]) / 1000 + MARGIN
         self.trackers = [Tracker(self, way) for way in WAYS]
         for tracker in self.trackers:
             self.run(tracker.play)
 
     def violations(self, upsets):
         return [violation._replace(why="%s (%s)" % (violation.why, tracker.way))
-                for tracker in self.trackers for violation in check(tracker.history, self.limit)]
+                for tracker in self.trackers for violation in check(tracker.history)]
 
     def summary(self):
         return tally(itertools.chain(*(tracker.history for tracker in self.trackers)))

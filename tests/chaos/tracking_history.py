@@ -6,19 +6,16 @@ A history has these operations of one client, in the order in which they ended:
 * PING: its node has answered another request.
 * WRITE: another connection has stored a value that no other WRITE has, or has deleted the key (None).
 
-An invalidation may arrive after the reply to the write, so it has a time limit. Only time in which the node of the client
-answers counts, because a frozen node sends nothing."""
+The invalidation must come before the reply to any request that the client sends after the write was acknowledged."""
 from history import OK, Violation
 
 READ, DROP, PING, WRITE = "READ", "DROP", "PING", "WRITE"
-GAP_MAX = 0.1  # seconds that count at most between two replies
 
 
-def check(history, limit):
-    """Returns all violations. `limit` is the number of seconds that an invalidation may take."""
-    found, clock, heard = [], 0, None
+def check(history):
+    found = []
     copies, last_writes, stored = {}, {}, {}  # stored: when the write of each value was acknowledged
-    old = {}                                  # for each copy that is old: since when by `clock`, and the write
+    old = {}                                  # for each copy that is old: the first write that has replaced it
     for o in history:
         if o.outcome != OK:
             continue
@@ -31,16 +28,13 @@ def check(history, limit):
             last_writes[o.key] = o
             if o.value is not None:
                 stored[o.key, o.value] = o.end
-        else:
-            clock += 0 if heard is None else min(o.end - heard, GAP_MAX)
-            heard = o.end
         if o.kind == READ:
             copies[o.key] = o
             old.pop(o.key, None)
         if o.key in copies and o.key in last_writes and replaces(last_writes[o.key], copies[o.key], stored):
-            old.setdefault(o.key, (clock, last_writes[o.key]))
-        for key in [key for key, (since, _) in old.items() if clock - since > limit]:
-            found.append(Violation(key, "a tracking client kept an old value", [copies.pop(key), old.pop(key)[1], o]))
+            old.setdefault(o.key, last_writes[o.key])
+        for key in [key for key, write in old.items() if o.kind != WRITE and o.begin >= write.end]:
+            found.append(Violation(key, "a tracking client kept an old value", [copies.pop(key), old.pop(key), o]))
     return found
 
 

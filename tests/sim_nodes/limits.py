@@ -17,6 +17,7 @@ OPTIONS = {
     "client-request-timeout": (1, []),
     "proto-max-bulk-len": ("1mb", []),
     "pubsub-max-memory": ("64kb", []),
+    "push-queue-limit": ("64kb", ["errands"]),
     "script-cache-limit": ("64kb", []),
     "tracking-table-max-memory": ("64kb", []),
 }

@@ -1,20 +1,18 @@
 """news.py - subscribers to a channel and to keyspace events, and their senders. news_history.py checks what arrives."""
 import contextlib
 import itertools
-import math
 
 import machine
-from caller import Callers
+from caller import CLIENT_TIMEOUT, Callers
 from dialects import read_resp, resp
-from history import OK, SET, Operation
+from history import OK, REFUSED, SET, Operation
 from machine import now
 from news_history import PUBLISH, check, check_counts
 from workload import PORT
 
 SENDERS, SUBSCRIBERS = 2, 3
 PAUSE = 0.2    # seconds at most between two pipelines of a sender
-STAY = 10      # seconds at most for which a subscriber stays at one node
-SILENCE = 0.5  # seconds after which a subscriber takes its node for frozen
+STAY = 30      # seconds at most for which a subscriber stays at one node
 
 
 def request(kind, number):
@@ -29,20 +27,23 @@ class News(Callers):
         self.sent, self.counts, self.stays, self.numbers = [], [], [], itertools.count(1)
         self.kinds = [PUBLISH] + [SET] * ("notify-keyspace-events" in self.plan.options)
         for _ in range(SENDERS):
-            self.run(self.send, self.caller())
+            self.run(self.send, self.caller(), self.caller())
         for _ in range(SUBSCRIBERS):
             self.run(self.subscribe, self.caller().rng)
 
-    def send(self, call):
-        while not self.over.wait(call.rng.uniform(0, PAUSE)):
-            messages = [(call.rng.choice(self.kinds), next(self.numbers)) for _ in range(call.rng.choice([1, 4]))]
-            done = call.pipeline([(kind, "news", [request(kind, n)]) for kind, n in messages])
-            self.counts += [o._replace(value=int(o.value)) for o in done if o.kind == PUBLISH and o.outcome == OK]
-            self.sent += [o._replace(value=n, connection=call.connection) for o, (_, n) in zip(done, messages)]
+    def send(self, first, second):
+        """The second connection, often to another node, sends right after the replies of the first one."""
+        while not self.over.wait(first.rng.uniform(0, PAUSE)):
+            for call in first, second:
+                messages = [(call.rng.choice(self.kinds), next(self.numbers)) for _ in range(call.rng.choice([1, 4]))]
+                done = call.pipeline([(kind, "news", [request(kind, n)]) for kind, n in messages])
+                self.counts += [o._replace(value=int(o.value)) for o in done if o.kind == PUBLISH and o.outcome == OK]
+                self.sent += [o._replace(value=n, connection=call.connection) for o, (_, n) in zip(done, messages)]
 
     def subscribe(self, rng):
         while not self.over.wait(rng.uniform(0, PAUSE)):
-            with contextlib.suppress(OSError), machine.connect((host := rng.choice(self.hosts), PORT), SILENCE) as socket:
+            host = rng.choice(self.hosts)
+            with contextlib.suppress(OSError), machine.connect((host, PORT), CLIENT_TIMEOUT) as socket:
                 socket.sendall(resp("SUBSCRIBE", "news") + resp("PSUBSCRIBE", "__keyspace@0__:news:*"))
                 file = socket.makefile("rb")
                 if all(isinstance(read_resp(file), list) for _ in range(2)):
@@ -52,14 +53,19 @@ class News(Callers):
         self.stays.append(stay := Operation("SUBSCRIBE", "news", [], now(), now(), OK, host))
         at = len(self.stays) - 1
         while now() < limit and not self.over.is_set():
-            kind, *_, channel, text = read_resp(file)
+            try:
+                kind, *_, channel, text = read_resp(file)
+            except TimeoutError:
+                self.stays[at] = stay._replace(end=now())
+                return
+            except OSError:
+                self.stays[at] = stay._replace(end=now(), outcome=REFUSED)
+                return
             if kind == b"message" or text == b"set":
                 stay.value.append(int(text if kind == b"message" else channel.rpartition(b":")[2]))
             self.stays[at] = stay._replace(end=now())
 
     def wrong(self, _):
-        unsure = self.weather.faulty + self.weather.moves
-        if "cluster-calls-max" in self.plan.options:  # messages beyond this limit are lost (server/push/README.md)
-            unsure = [(0, math.inf)]
-        found = [violation for stay in self.stays for violation in check(self.sent, stay, unsure)]
-        return found + check_counts(self.counts, self.stays, unsure)
+        faults, moves = self.weather.faulty, self.weather.moves
+        found = [violation for stay in self.stays for violation in check(self.sent, stay, faults, moves)]
+        return found + check_counts(self.counts, self.stays, faults + moves)

@@ -73,17 +73,27 @@ class News(Judge):
         self.gets("a message that nobody has sent", [1, 2, 3, 4, 5])
         self.gets("a message that nobody has sent", [1, 2, 3, 5, 6])
         self.gets("a message did not arrive", [1, 2, 5])
-        self.gets(None, [1, 2, 5], [(5, 5.2)])
-        self.gets(None, [3], begin=3.5, end=8)
+        self.gets("a message did not arrive", [1, 2, 5], [(5, 9)])
+        self.gets(None, [1, 2, 5], [(5, 19.5)])
+        self.gets("a message did not arrive", [2, 3, 5], [(0, 20)])
+        self.gets(None, [3], begin=4.5, end=8)
 
     def test_publish_counts_all_subscribers(self):
         stays = [op("SUBSCRIBE", 0, [], length=20)] * 2
         self.finds(None, news_history.check_counts([op("PUBLISH", 5, 2)], stays))
         self.finds("PUBLISH has not counted all 2 subscribers", news_history.check_counts([op("PUBLISH", 5, 1)], stays))
 
-    def test_only_the_messages_of_one_publisher_keep_their_order(self):
-        self.gets("messages of one sender changed their order", [2, 1, 3, 5])
-        self.gets(None, [5, 3, 1, 2])
+    def test_an_acknowledged_message_arrives_first(self):
+        self.gets("messages changed their order", [2, 1, 3, 5], [(0, 20)])
+        self.gets("messages changed their order", [1, 2, 5, 3], [(0, 20)])
+        stay, first = op("SUBSCRIBE", 0, [2, 1], length=20), op("PUBLISH", 3, 1, connection=1)
+        self.finds(None, news_history.check([first, op("PUBLISH", 3, 2, connection=2)], stay))
+        self.finds("messages changed their order", news_history.check([first, op("PUBLISH", 3, 2, connection=1)], stay))
+
+    def test_a_disconnect_needs_a_reason(self):
+        stay = op("SUBSCRIBE", 0, [], REFUSED, length=20)
+        self.finds("a healthy subscriber was disconnected", news_history.check([], stay, [(3, 5)]))
+        self.finds(None, news_history.check([], stay, [(19, 25)]))
 
 
 class Writes(Judge):
