@@ -22,6 +22,7 @@
 struct tracking_request {
     bool bcast, optin, optout, noloop;
     post_address redirect;
+    uint64_t redirect_node;
     uint32_t prefixes;
 };
 
@@ -40,7 +41,8 @@ static post_address address_of_id(struct exec *x, uint64_t id)
     return found;
 }
 
-static bool read_redirect(struct exec *x, struct tracking_request *t, struct slice word)
+static bool read_redirect(struct exec *x, const struct request *rq, struct tracking_request *t,
+                          struct slice word)
 {
     int64_t id;
 
@@ -48,8 +50,12 @@ static bool read_redirect(struct exec *x, struct tracking_request *t, struct sli
         return reply_error(x, "ERR A client can only redirect to a single other client");
     if (!slice_to_i64(word, &id))
         return reply_not_integer(x);
-    if (id <= 0 || (t->redirect = address_of_id(x, (uint64_t)id)) == 0)
+    if (rq->data.len == CLIENT_LISTENER_BYTES) {
+        t->redirect_node = number_get(rq->data.data, 8);
+        t->redirect = number_get(rq->data.data + 8, 8);
+    } else if (id <= 0 || (t->redirect = address_of_id(x, (uint64_t)id)) == 0) {
         return reply_error(x, "ERR The client ID you want redirect to does not exist");
+    }
     return true;
 }
 
@@ -59,13 +65,35 @@ static bool is_prefix_at(const struct request *rq, uint32_t i)
     return slice_is(rq->argv[i], "prefix") && i + 1 < rq->argc;
 }
 
+uint32_t client_redirect_word(const struct request *rq)
+{
+    for (uint32_t i = 3; i + 1 < rq->argc; i += 1 + is_prefix_at(rq, i)) {
+        if (slice_is(rq->argv[i], "redirect"))
+            return i + 1;
+    }
+    return 0;
+}
+
+/* A client of another node redirects its invalidations. Replies with the address of their receiver, or with 0
+ * if this node does not have it. */
+static void find_listener(struct exec *x, const struct request *rq)
+{
+    uint32_t word = client_redirect_word(rq);
+    post_address who = 0;
+    uint64_t id;
+
+    if (word != 0 && slice_to_u64(rq->argv[word], &id) && (who = address_of_id(x, id)) != 0)
+        post_to(x->server, WORKER_MSG_LISTEN, NULL, 0, &who, 1);
+    reply_integer(x, (int64_t)who);
+}
+
 static bool read_tracking(struct exec *x, const struct request *rq, struct tracking_request *t)
 {
     for (uint32_t i = 3; i < rq->argc; i++) {
         struct slice word = rq->argv[i];
 
         if (slice_is(word, "redirect") && i + 1 < rq->argc) {
-            if (!read_redirect(x, t, rq->argv[++i]))
+            if (!read_redirect(x, rq, t, rq->argv[++i]))
                 return false;
         } else if (slice_is(word, "bcast")) {
             t->bcast = true;
@@ -211,6 +239,7 @@ static void start_tracking(struct exec *x, const struct request *rq, struct push
     state->noloop = t->noloop;
     state->broken = false;
     state->redirect = t->redirect;
+    state->redirect_node = t->redirect_node;
     tracking_on(x, push);
     reply_ok(x);
 }
@@ -220,6 +249,10 @@ void client_tracking(struct exec *x, struct request *rq)
     struct tracking_request t = {0};
     struct push *push;
 
+    if (x->asked != NULL) {
+        find_listener(x, rq);
+        return;
+    }
     if (!read_tracking(x, rq, &t))
         return;
     if (!slice_is(rq->argv[2], "on") && !slice_is(rq->argv[2], "off")) {
@@ -325,8 +358,22 @@ static bool read_timeout(struct exec *x, struct slice word, span *timeout)
     return false;
 }
 
+/* Writes the version of CLIENT PAUSE or UNPAUSE (core/pause.h). Returns false if the command is only for this
+ * node. A node that is alone needs a version, too, because others may join it. */
+static bool get_version(struct exec *x, const struct request *rq, uint8_t version[PAUSE_VERSION_BYTES])
+{
+    if (x->server->control == NULL || x->session->redirects)
+        return false;
+    if (rq->data.len == PAUSE_VERSION_BYTES)
+        memcpy(version, rq->data.data, PAUSE_VERSION_BYTES);
+    else
+        pause_next_version(x->server, version);
+    return true;
+}
+
 void client_pause(struct exec *x, struct request *rq)
 {
+    uint8_t version[PAUSE_VERSION_BYTES];
     bool all = true;
     span timeout;
 
@@ -343,14 +390,21 @@ void client_pause(struct exec *x, struct request *rq)
     }
     if (!read_timeout(x, rq->argv[2], &timeout))
         return;
-    pause_begin(x->server, after(x->steady, timeout), all);
+    if (get_version(x, rq, version))
+        pause_begin_cluster(x->server, version, after(x->steady, timeout), all);
+    else
+        pause_begin(x->server, after(x->steady, timeout), all);
     reply_ok(x);
 }
 
 void client_unpause(struct exec *x, struct request *rq)
 {
-    (void)rq;
-    pause_end(x->server);
+    uint8_t version[PAUSE_VERSION_BYTES];
+
+    if (get_version(x, rq, version))
+        pause_end_cluster(x->server, version);
+    else
+        pause_end(x->server);
     reply_ok(x);
 }
 

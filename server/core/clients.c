@@ -9,6 +9,10 @@
 #include "server/base/check.h"
 #include "server/base/lock.h"
 
+/* Nodes of 0.4.0 count from 1, and stay below this id. */
+#define SPREAD_IDS_FROM (UINT64_C(1) << 40)
+#define SPREAD_IDS      (UINT64_C(1) << 46)
+
 enum {
     PARTS_MAX = 32
 }; /* further workers share them, because ThreadSanitizer limits the locks of a thread */
@@ -23,6 +27,7 @@ struct clients {
     unsigned parts_len;
     struct part parts[PARTS_MAX];
     _Atomic uint64_t last_id;
+    uint64_t ids_above;
 };
 
 struct clients *clients_new(unsigned workers)
@@ -48,6 +53,17 @@ void clients_free(struct clients **clients)
         pthread_mutex_destroy(&c->parts[i].lock);
     }
     free(c);
+}
+
+void clients_spread_ids(struct clients *clients, uint64_t random)
+{
+    CHECK(clients->last_id == 0);
+    clients->last_id = clients->ids_above = SPREAD_IDS_FROM + random % SPREAD_IDS;
+}
+
+bool clients_may_be_elsewhere(const struct clients *clients, uint64_t id)
+{
+    return id > SPREAD_IDS_FROM && (id <= clients->ids_above || id > clients->last_id);
 }
 
 /* ---- one session ---- */

@@ -2,7 +2,11 @@
  *
  * Each worker has a part of the list with its own lock, so clients connect and disconnect without waiting for
  * other workers. A command that reads the list locks all parts. Take no other lock meanwhile, because these
- * are the last ones in the order of locks. */
+ * are the last ones in the order of locks.
+ *
+ * In a cluster, each process counts its ids up from a random one of 2^46 numbers. So the ids are unique like
+ * those of nodes, without any agreement: among 100,000 clients, an id has a twin with a probability of 10^-9.
+ * They have at most 14 digits, which JavaScript, PHP and Lua read and print exactly. */
 #ifndef CORRAL_CLIENTS_H
 #define CORRAL_CLIENTS_H
 
@@ -12,6 +16,11 @@ struct clients;
 
 struct clients *clients_new(unsigned workers);
 void clients_free(struct clients **clients);
+
+/* Lets the ids begin at the place that this random number chooses. Call it before the workers run. */
+void clients_spread_ids(struct clients *clients, uint64_t random);
+/* Returns true if another process of the cluster may have given out this id. */
+bool clients_may_be_elsewhere(const struct clients *clients, uint64_t id);
 
 /* Gives a session its id without adding it to the list. This is for sessions that clients must not see. */
 void clients_name(struct clients *clients, struct session *session);

@@ -105,7 +105,7 @@ static bool is_for_subscribers(enum worker_msg_kind kind)
 static bool is_always_taken(enum worker_msg_kind kind)
 {
     return kind == WORKER_MSG_WAKE || kind == WORKER_MSG_TIME_OUT || kind == WORKER_MSG_UNBLOCK ||
-           kind == WORKER_MSG_UNPAUSE;
+           kind == WORKER_MSG_UNPAUSE || kind == WORKER_MSG_LISTEN;
 }
 
 /* Returns true if an inbox with so many bytes is full. It may use the shares of other workers, because often
@@ -293,6 +293,16 @@ void post_published(struct server *server, enum worker_msg_kind kind, struct blo
     struct worker_msg like = {.kind = kind, .body = body, .origin = origin, .posted = clock_steady()};
 
     send_to(server, &like, to, n, deliver);
+}
+
+void post_from_node(struct server *server, enum worker_msg_kind kind, struct blob *body, uint64_t node,
+                    post_address about, post_address to)
+{
+    struct worker_msg like = {.kind = kind, .body = body, .about = about, .origin.node = node};
+
+    if (address_worker(to) >= server->workers_len)
+        to = address_id(to); /* worker 0 will not find the client either */
+    send_to_one(server, &like, to, deliver);
 }
 
 static void send_to_workers(struct server *server, const struct worker_msg *like)

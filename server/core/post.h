@@ -63,8 +63,9 @@ enum worker_msg_kind {
     WORKER_MSG_ALL_ELSEWHERE,
     /* Like WORKER_MSG_INVALID, for a client that gets the invalidations of `about`; no body: all keys. */
     WORKER_MSG_REDIRECTED,
-    /* For `about`: the client to which its invalidations are redirected does not exist. */
+    /* The client `about`, to which the invalidations are redirected, does not exist. */
     WORKER_MSG_REDIRECT_LOST,
+    WORKER_MSG_LISTEN,   /* a client of another node redirects its invalidations to this one */
     WORKER_MSG_WAKE,     /* try a waiting request again */
     WORKER_MSG_TIME_OUT, /* end a waiting request as if it had timed out */
     WORKER_MSG_UNBLOCK,  /* end a waiting request with an error: CLIENT UNBLOCK ERROR */
@@ -82,7 +83,7 @@ struct worker_msg {
     struct blob *body; /* NULL: none */
     post_address about;
     struct receipt *receipt;   /* pinned, or NULL */
-    struct post_origin origin; /* these two only for subscribers */
+    struct post_origin origin; /* these two only for subscribers; the node also for a redirect */
     instant posted;
     enum worker_msg_kind kind;
     unsigned worker; /* the index of the worker whose inbox gets the message */
@@ -120,6 +121,10 @@ void post_later(struct server *server, enum worker_msg_kind kind, struct blob *b
 /* Like post_to(), for a published message. */
 void post_published(struct server *server, enum worker_msg_kind kind, struct blob *body,
                     struct post_origin origin, const post_address *to, size_t n);
+/* Like post_to(), for a message about a client of the node with this mark. `to` comes from that node, too, so
+ * it may be the address in an earlier process. */
+void post_from_node(struct server *server, enum worker_msg_kind kind, struct blob *body, uint64_t node,
+                    post_address about, post_address to);
 /* Sends a WORKER_MSG_GAP or WORKER_MSG_EVENT_GAP to every worker. */
 void post_gap(struct server *server, enum worker_msg_kind kind, instant until);
 /* Sends a message without a list of clients, for example WORKER_MSG_ALL_INVALID, to every worker at once. */

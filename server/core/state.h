@@ -154,12 +154,21 @@ struct server_baseline {
     struct store_stats store;
 };
 
+/* CLIENT PAUSE and UNPAUSE at the `port` of a cluster; see pause.h. */
+struct cluster_pause {
+    uint64_t latest, ended; /* the highest version of both commands, and that of UNPAUSE */
+    uint64_t version;       /* of the PAUSE that lasts longest */
+    instant until;          /* by this node's steady clock; ms 0: there is no pause */
+    bool all;
+};
+
 /* The state of CLIENT PAUSE; see pause.h. */
 struct server_pause {
     pthread_mutex_t lock;
     _Atomic int64_t until_ms;
     _Atomic bool all;              /* true: all requests wait; false: only writes */
     _Atomic int64_t kept_until_ms; /* see pause_kept_keys() */
+    struct cluster_pause of_cluster;
 };
 
 /* What INFO shows of the backups; journal/backup.c changes it. */

@@ -14,6 +14,7 @@
 
 enum {
     RECORD_HEAD = 1 + 8 + 4 + 4,
+    REDIRECT_NAME = 8 + 8,
     MESSAGE_BYTES = 256 * 1024, /* no further record is added to a message of this length */
     BYTES_PER_MS = 1000,        /* a long message gets the time that it needs over such a slow network */
     UNCOUNTED = 128,
@@ -40,6 +41,7 @@ struct peer {
     instant gives_up, retry_at;
     bool is_given_up;
     bool is_behind; /* it was given up, and has not caught up. So the counts of its subscribers may be old */
+    bool has_listeners; /* it has got redirected invalidations */
 
     uint64_t received;          /* the position behind its last record */
     bool was_member, has_ended; /* rule 4 */
@@ -279,6 +281,27 @@ void peer_streams_add_event(struct server *server, uint64_t mark, struct slice c
         s->last_published = clock_steady();
 }
 
+bool peer_streams_add_redirect(struct server *server, uint64_t mark, enum stream_kind kind,
+                               const struct blob *body, post_address about, post_address to)
+{
+    struct peer_streams *s = server->peer_streams;
+    uint8_t name[REDIRECT_NAME];
+    struct stream_record r = {.kind = kind,
+                              .name = {name, sizeof name},
+                              .text =
+                                  body != NULL ? (struct slice){body->data, body->capacity} : slice_of("")};
+    struct peer *p;
+    LOCKED(&s->lock);
+
+    DL_SEARCH_SCALAR(s->peers, p, mark, mark);
+    if (p == NULL || !p->is_member)
+        return false;
+    number_put(number_put(name, about, 8), to, 8);
+    p->has_listeners |= kind == STREAM_REDIRECTED;
+    (void)add(server, p, r, true, clock_steady());
+    return true;
+}
+
 void peer_streams_note_subscribe(struct server *server)
 {
     LOCKED(&server->peer_streams->lock);
@@ -309,6 +332,14 @@ static struct peer *find_peer(const struct peer_streams *s, const struct node_id
     while (p != NULL && !node_id_equals(&p->id, id))
         p = p->next;
     return p;
+}
+
+bool peer_streams_are_late_with_redirects(struct server *server, const struct node_id *peer)
+{
+    LOCKED(&server->peer_streams->lock);
+    const struct peer *p = find_peer(server->peer_streams, peer);
+
+    return p != NULL && p->has_listeners && p->is_behind && (out_pending(&p->backlog) > 0 || p->gap.ms != 0);
 }
 
 static void remove_peer(struct peer_streams *s, struct peer *p)
@@ -606,6 +637,18 @@ static void report_missed_events(struct server *server, const struct arrival *a,
         (void)add(server, p, gap, true, a->now);
 }
 
+/* Without memory for the keys, the message says that all are invalid. */
+static void take_redirect(struct server *server, enum worker_msg_kind kind, uint64_t node,
+                          const struct stream_record *r)
+{
+    struct blob *body = r->text.len > 0 ? blob_new(r->text.len) : NULL;
+
+    if (body != NULL)
+        memcpy(body->data, r->text.data, r->text.len);
+    post_from_node(server, kind, body, node, number_get(r->name.data, 8), number_get(r->name.data + 8, 8));
+    blob_unpin(&body);
+}
+
 static void take_record(struct server *server, const struct arrival *a, const struct stream_record *r)
 {
     struct post_origin origin = {node_id_mark(a->from),
@@ -625,6 +668,8 @@ static void take_record(struct server *server, const struct arrival *a, const st
         return;
     case STREAM_GAP: post_gap(server, WORKER_MSG_GAP, gap); return;
     case STREAM_EVENT_GAP: post_gap(server, WORKER_MSG_EVENT_GAP, gap); return;
+    case STREAM_REDIRECTED: take_redirect(server, WORKER_MSG_REDIRECTED, origin.node, r); return;
+    case STREAM_REDIRECT_LOST: take_redirect(server, WORKER_MSG_REDIRECT_LOST, origin.node, r); return;
     case STREAM_END:
     case STREAM_KINDS: return;
     }
@@ -642,7 +687,9 @@ static bool check_records(struct slice left, bool *has_end)
 
     *has_end = false;
     while (stream_cut_record(&left, &r)) {
-        if (!is_time(r.time))
+        bool is_redirect = r.kind == STREAM_REDIRECTED || r.kind == STREAM_REDIRECT_LOST;
+
+        if (!is_time(r.time) || (is_redirect && r.name.len != REDIRECT_NAME))
             return false;
         *has_end |= r.kind == STREAM_END;
     }

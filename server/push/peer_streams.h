@@ -1,4 +1,5 @@
-/* peer_streams.h - published messages and keyspace events on their way to other nodes.
+/* peer_streams.h - published messages, keyspace events and redirected invalidations on their way to other
+ * nodes.
  *
  * All workers append to one *stream* for each peer, so it has the order in which things happened at this
  * node. Worker 0 sends it piece by piece, and repeats a piece until the peer has it. This module has no
@@ -21,12 +22,15 @@
  *    *gap*. It disconnects the clients that had subscribed by then.
  * 4. A node that stops as planned sends an *end*. If a peer restarts or stays away without one, it may
  *    have taken late messages with it, so all subscribers are disconnected.
+ * 5. A writer's reply waits for a redirected invalidation as in rule 1. A peer that was given up gets no
+ *    tracking lease until it has caught up, and a gap makes its listeners (tracking.h) drop all copies.
  *
  * Any thread may add records, also under the lock of a shard. */
 #ifndef CORRAL_PEER_STREAMS_H
 #define CORRAL_PEER_STREAMS_H
 
 #include "cluster/view.h"
+#include "server/core/post.h"
 #include "server/push/pubsub.h"
 
 enum stream_kind {
@@ -37,6 +41,9 @@ enum stream_kind {
     STREAM_GAP,  /* its time is that of the last missing message */
     STREAM_EVENT_GAP,
     STREAM_END,
+    /* Like the worker messages with these names. The name has 8 bytes each for `about` and the recipient. */
+    STREAM_REDIRECTED,
+    STREAM_REDIRECT_LOST,
     STREAM_KINDS
 };
 
@@ -63,6 +70,11 @@ void peer_streams_add_message(struct server *server, enum pubsub_kind kind, stru
 void peer_streams_add_wish(struct server *server, struct slice name, struct slice wish);
 /* For the peer with this mark. The event pins the worker's receipt, but the caller decides who waits. */
 void peer_streams_add_event(struct server *server, uint64_t mark, struct slice channel, struct slice text);
+/* The same for CLIENT TRACKING with REDIRECT. `body` may be NULL. Returns false if the peer is no member. */
+bool peer_streams_add_redirect(struct server *server, uint64_t mark, enum stream_kind kind,
+                               const struct blob *body, post_address about, post_address to);
+/* Returns true if writers may not have waited for such records to this peer. */
+bool peer_streams_are_late_with_redirects(struct server *server, const struct node_id *peer);
 /* A client of this node subscribes. Until its reply, other nodes may publish without counting it. */
 void peer_streams_note_subscribe(struct server *server);
 /* Call it when no client can publish any more. */

@@ -11,6 +11,7 @@
 #include "server/net/conn.h"
 #include "server/nodes/control/routes.h"
 #include "server/push/monitor.h"
+#include "server/push/peer_streams.h"
 #include "server/push/tracking_peers.h"
 #include "server/push/tracking.h"
 
@@ -72,6 +73,18 @@ static struct push *find_anybody(struct worker *w, uint64_t id)
     return c != NULL ? push_enroll(w, &c->session) : NULL;
 }
 
+/* Passes an invalidation to the client that gets them. Returns false if its node has gone. */
+static bool redirect(struct server *server, const struct push *push, struct blob *body)
+{
+    const struct tracking_state *t = &push->tracking;
+    post_address who = address_of(push->session);
+
+    if (t->redirect_node != 0)
+        return peer_streams_add_redirect(server, t->redirect_node, STREAM_REDIRECTED, body, who, t->redirect);
+    post_to(server, WORKER_MSG_REDIRECTED, body, who, &t->redirect, 1);
+    return true;
+}
+
 /* The connection that stops here has read keys, and another connection of the same client gets the
  * invalidations for them. No more changes will be reported, so that connection is told to drop all copies. */
 static void void_copies(struct server *server, const struct push *push)
@@ -80,7 +93,7 @@ static void void_copies(struct server *server, const struct push *push)
     post_address who = address_of(push->session);
 
     if (t->on && t->redirect != 0 && t->redirect != who && (t->bcast || t->has_read))
-        post_to(server, WORKER_MSG_REDIRECTED, NULL, who, &t->redirect, 1);
+        (void)redirect(server, push, NULL);
 }
 
 /* Ends everything for which this client gets messages without a request, except subscriptions. */
@@ -126,6 +139,8 @@ void push_leave(struct worker *w, struct session *session)
         return;
     stop_speaking(w->server, session);
     pubsub_leave(w->server, push);
+    if (push->is_listener)
+        tracking_remove_listener(w->server);
     session->push = NULL;
     HASH_DEL(w->pushes, push); /* messages that are still on their way will not find the client */
     push->after = w->left;
@@ -264,12 +279,12 @@ static void tell_invalid(struct push *push, struct blob *body, bool redirected)
         out_commit(out, resp_put_null(out_room(out, RESP_NULL_MAX), s->resp));
 }
 
-static void tell_redirect_lost(struct push *push)
+static void tell_redirect_lost(struct push *push, post_address lost)
 {
     struct tracking_state *t = &push->tracking;
     struct out *out;
 
-    if (!t->on || t->redirect == 0)
+    if (!t->on || t->redirect != lost) /* the client may have chosen another one meanwhile */
         return;
     t->broken = true;
     session_show(push->session, SHOWN_BROKEN_REDIRECT, true);
@@ -297,21 +312,44 @@ static void tell_tracker(struct worker *w, struct push *push, const struct worke
     else if (t->redirect == 0)
         tell_invalid(push, body, false);
     else if (t->broken)
-        tell_redirect_lost(push);
-    else
-        post_to(w->server, WORKER_MSG_REDIRECTED, body, address_of(push->session), &t->redirect, 1);
+        tell_redirect_lost(push, t->redirect);
+    else if (!redirect(w->server, push, body))
+        conn_close_later(conn_of(push->session)); /* the other client may live on behind a partition */
 }
 
-static void tell_redirected(struct worker *w, uint64_t id, struct blob *body, post_address about)
+static void make_listener(struct worker *w, uint64_t id)
 {
     struct push *push = find_anybody(w, id);
 
-    if (push == NULL) {
-        post_to(w->server, WORKER_MSG_REDIRECT_LOST, NULL, 0, &about, 1);
+    if (push == NULL || push->is_listener)
         return;
+    push->gets_redirected = push->is_listener = true;
+    tracking_add_listener(w->server);
+}
+
+static void tell_redirected(struct worker *w, uint64_t id, const struct worker_msg *msg)
+{
+    struct push *push = find_anybody(w, id);
+    post_address lost = id | (uint64_t)w->index << ADDRESS_WORKER_SHIFT;
+
+    if (push != NULL) {
+        push->gets_redirected = true;
+        tell_invalid(push, msg->body, true);
+    } else if (msg->origin.node != 0) {
+        (void)peer_streams_add_redirect(w->server, msg->origin.node, STREAM_REDIRECT_LOST, NULL, lost,
+                                        msg->about);
+    } else {
+        post_to(w->server, WORKER_MSG_REDIRECT_LOST, NULL, lost, &msg->about, 1);
     }
-    push->gets_redirected = true;
-    tell_invalid(push, body, true);
+}
+
+/* Invalidations from other nodes may have been lost. */
+static void flush_listeners(struct worker *w)
+{
+    for (struct push *push = w->pushes; push != NULL; push = push->hh.next) {
+        if (push->is_listener)
+            tell_invalid(push, NULL, true);
+    }
 }
 
 /* ---- messages from other workers ---- */
@@ -334,6 +372,7 @@ static void tell_all_trackers(struct worker *w, enum worker_msg_kind kind)
         if (concerns(push, kind))
             tell_tracker(w, push, NULL);
     }
+    flush_listeners(w);
 }
 
 /* Sends an invalidation. If a waiting request of the client has just been executed by another worker, for
@@ -359,7 +398,11 @@ static void hand_over(struct worker *w, const struct worker_msg *msg, uint64_t i
     struct push *push;
 
     if (msg->kind == WORKER_MSG_REDIRECTED) {
-        tell_redirected(w, id, msg->body, msg->about);
+        tell_redirected(w, id, msg);
+        return;
+    }
+    if (msg->kind == WORKER_MSG_LISTEN) {
+        make_listener(w, id);
         return;
     }
     if ((push = find(w, id)) == NULL) { /* the client has disconnected */
@@ -376,7 +419,7 @@ static void hand_over(struct worker *w, const struct worker_msg *msg, uint64_t i
     case WORKER_MSG_LINE: tell_line(push, msg->body); return;
     case WORKER_MSG_INVALID:
     case WORKER_MSG_CHANGED: tell_change(w, push, msg); return;
-    case WORKER_MSG_REDIRECT_LOST: tell_redirect_lost(push); return;
+    case WORKER_MSG_REDIRECT_LOST: tell_redirect_lost(push, msg->about); return;
     case WORKER_MSG_WAKE: conn_wake_later(conn_of(push->session), PARK_WOKEN); return;
     case WORKER_MSG_TIME_OUT: conn_wake_later(conn_of(push->session), PARK_TIMED_OUT); return;
     case WORKER_MSG_UNBLOCK: conn_wake_later(conn_of(push->session), PARK_UNBLOCKED); return;
@@ -385,6 +428,7 @@ static void hand_over(struct worker *w, const struct worker_msg *msg, uint64_t i
     case WORKER_MSG_GAP:
     case WORKER_MSG_EVENT_GAP:
     case WORKER_MSG_REDIRECTED:
+    case WORKER_MSG_LISTEN:
     case WORKER_MSG_UNPAUSE: return;
     }
 }
@@ -429,6 +473,8 @@ static bool open_worker_msg(struct worker *w, const struct worker_msg *msg)
     case WORKER_MSG_ALL_ELSEWHERE: tell_all_trackers(w, msg->kind); return true;
     case WORKER_MSG_UNPAUSE: wake_paused(w); return true;
     case WORKER_MSG_GAP:
+        flush_listeners(w);
+        /* fall through */
     case WORKER_MSG_EVENT_GAP: close_subscribers(w, msg->kind, msg->posted); return true;
     case WORKER_MSG_LOST:
     case WORKER_MSG_MESSAGE:
@@ -438,6 +484,7 @@ static bool open_worker_msg(struct worker *w, const struct worker_msg *msg)
     case WORKER_MSG_CHANGED:
     case WORKER_MSG_REDIRECTED:
     case WORKER_MSG_REDIRECT_LOST:
+    case WORKER_MSG_LISTEN:
     case WORKER_MSG_WAKE:
     case WORKER_MSG_TIME_OUT:
     case WORKER_MSG_UNBLOCK: break;
@@ -471,8 +518,10 @@ void push_deliver(struct worker *w)
     struct worker_msg *msg;
 
     fetch(w);
-    if (opening->all_lost)
+    if (opening->all_lost) {
+        flush_listeners(w);
         close_subscribers(w, WORKER_MSG_GAP, clock_steady());
+    }
     while ((msg = opening->first) != NULL) {
         bool is_done;
 

@@ -28,10 +28,11 @@ struct tracked_request {
 /* The state of CLIENT TRACKING for one client; owned by tracking.c. */
 struct tracking_state {
     bool on, bcast, optin, optout, noloop;
-    bool caching;          /* CLIENT CACHING was sent, and applies to the next command */
-    bool broken;           /* the client that gets the invalidations has disconnected */
-    bool has_read;         /* the client has read keys that it tracks */
-    post_address redirect; /* the client that gets the invalidations; 0: this one */
+    bool caching;           /* CLIENT CACHING was sent, and applies to the next command */
+    bool broken;            /* the client that gets the invalidations has disconnected */
+    bool has_read;          /* the client has read keys that it tracks */
+    post_address redirect;  /* the client that gets the invalidations; 0: this one */
+    uint64_t redirect_node; /* the mark of its node; 0: this one */
     /* The session is a link, and its node has read keys of other nodes through this one. */
     bool passed_on;
     /* Number of invalidations of all keys that it got. In BCAST mode, all invalidations count. */
@@ -57,6 +58,7 @@ struct push {
     struct subscriber subscriber;
     struct tracking_state tracking;
     bool gets_redirected;      /* it gets the invalidations of other connections */
+    bool is_listener;          /* some of these are at other nodes; see tracking_add_listener() */
     bool has_message_in_batch; /* see push_after_request() */
     /* For a link: its node sends CONFIRM, and how many INVALID frames it was sent. */
     bool confirms;

@@ -475,9 +475,31 @@ void tracking_heard(struct server *server, struct slice name, post_address but)
     invalidate(server->tracking, name, but, true);
 }
 
+void tracking_add_listener(struct server *server)
+{
+    struct tracking *t = server->tracking;
+
+    if (ADD(listeners, 1) > 0)
+        return;
+    atomic_fetch_add_explicit(&t->wide_version, 1, memory_order_release);
+    worker_wake(server->workers[0]);
+}
+
+void tracking_remove_listener(struct server *server)
+{
+    struct tracking *t = server->tracking;
+
+    SUB(listeners, 1);
+}
+
+bool tracking_has_listeners(const struct tracking *t)
+{
+    return COUNT(listeners) > 0;
+}
+
 bool tracking_is_used(const struct tracking *t)
 {
-    return COUNT(clients) > 0 || COUNT(keys) > 0;
+    return COUNT(clients) > 0 || COUNT(listeners) > 0 || COUNT(keys) > 0;
 }
 
 /* ---- on and off ---- */

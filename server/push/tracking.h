@@ -82,7 +82,13 @@ uint64_t tracking_wide_version(const struct tracking *tracking);
 /* Notes the version that all other nodes have, or 0. With an older one, they do not report all changes. */
 void tracking_wide_confirm(struct tracking *tracking, uint64_t version);
 bool tracking_wide_is_confirmed(const struct tracking *tracking);
-/* Returns true if at least one client uses tracking, or if there are keys in the table. */
+/* A *listener* gets the invalidations of a client of another node, through peer_streams.h. Like a client in
+ * BCAST mode, it makes this node keep tracking leases with all others, so that it drops its copies if one of
+ * them falls silent. */
+void tracking_add_listener(struct server *server);
+void tracking_remove_listener(struct server *server);
+bool tracking_has_listeners(const struct tracking *tracking);
+/* Returns true if at least one client uses tracking or listens, or if there are keys in the table. */
 bool tracking_is_used(const struct tracking *tracking);
 
 /* Call this when the limits of the table have changed. Removes keys until the table is within the limits. */

@@ -21,13 +21,15 @@ struct tracking {
     _Atomic uint64_t clients, keys, items, bytes;
     _Atomic uint64_t forgotten; /* in all stripes */
     _Atomic uint64_t broadcast; /* number of clients in BCAST mode */
+    _Atomic uint64_t listeners; /* see tracking_add_listener() */
     _Atomic unsigned next_victim;
     pthread_mutex_t prefixes_lock;
     struct tracking_prefix *prefixes;
     /* Number of names, and number of all uses by clients. */
     _Atomic uint64_t prefixes_len, prefixes_used;
     _Atomic uint64_t prefix_bytes; /* length of all names */
-    _Atomic uint64_t wide_version; /* changes when a prefix with `wide` is added or removed */
+    _Atomic uint64_t
+        wide_version; /* changes when a prefix with `wide` is added or removed, and with the first listener */
     _Atomic uint64_t wide_confirmed;
     struct stripe stripes[STRIPES];
 };

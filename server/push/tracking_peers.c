@@ -10,6 +10,7 @@
 #include "server/core/serving.h"
 #include "server/core/state.h"
 #include "server/net/conn.h"
+#include "server/push/peer_streams.h"
 #include "server/push/push.h"
 #include "server/push/tracking.h"
 
@@ -228,6 +229,8 @@ enum peer_status nodes_watch(struct worker *w, const struct node_question *q, st
     struct push *push = listen(w, q->link);
     uint8_t left[4];
 
+    if (peer_streams_are_late_with_redirects(w->server, q->from))
+        return PEER_OVERLOADED; /* without a lease, its listeners drop their copies */
     if (push == NULL || (push->confirms && renew_lease(w, push->id) == NULL) ||
         (q->body.len > 0 && !set_prefixes(w, push, q->body)))
         return PEER_OVERLOADED;

@@ -17,6 +17,7 @@ from sentinel_history import Life
 from workload import Client, Gone, PORT
 
 MEMCACHE_PORT = 11211
+CLIENT_PORT = PORT + 10000
 SEEDS_MAX = 3
 KEPT_LOST = 3  # the exit code of a node that could not hand over its kept keys
 MODEL = 15  # the host of the model, see writes.py
@@ -184,10 +185,10 @@ class Cluster:
         for path, content in contents.items():
             path.write_bytes(content)
 
-    def ask(self, k, *words, timeout=1):
+    def ask(self, k, *words, timeout=1, port=PORT):
         """Returns the reply of node K, or None after an error."""
-        client = Client(0, [PORT], [ADDRESS % k], timeout)
-        with contextlib.suppress(OSError, Gone), connect((ADDRESS % k, PORT), timeout) as client.socket:
+        client = Client(0, [port], [ADDRESS % k], timeout)
+        with contextlib.suppress(OSError, Gone), connect((ADDRESS % k, port), timeout) as client.socket:
             client.file = client.socket.makefile("rb")
             return client(*words)
         return None

@@ -13,7 +13,7 @@ import machine
 import steps
 import story
 from clients import WORKLOADS
-from cluster import MEMCACHE_PORT
+from cluster import CLIENT_PORT, MEMCACHE_PORT
 from connection import Connection
 from machine import now, sleep
 from plan import Plan
@@ -21,7 +21,6 @@ from workload import PORT, Gone
 
 MAX_WAIT = 30  # seconds for a reply, or for something that a scenario waits for
 LOOK = 0.01    # seconds between two looks
-CLIENT_PORT = PORT + 10000
 
 
 class Setup(Plan):
@@ -70,6 +69,12 @@ class Scene:
     def ask(self, k, *words):
         """Returns the reply of node K on a new connection. An error raises Gone."""
         client = self.client(k)
+        with client.socket:
+            return client(*words)
+
+    def ask_alone(self, k, *words):
+        """Like `ask`, at the port where commands such as CLIENT PAUSE concern only this node."""
+        client = self.cluster_client(k)
         with client.socket:
             return client(*words)
 

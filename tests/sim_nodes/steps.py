@@ -13,6 +13,7 @@ import signal
 import disk
 import machine
 import world
+from cluster import CLIENT_PORT
 from machine import now, sleep
 from pace import Over, Pace
 from resting_history import LATELY
@@ -69,6 +70,7 @@ class Weather:
         self.bystanders = []               # the clients that voter_steps.py tells about its faults
         self.last_copies = []              # the same for loss_steps.py
         self.deleters = []                 # the clients of the step `failed_deletes`
+        self.admins = []                   # the same for `pause_cluster`
         self.threads, self.frozen = [], {}
         self.random, self.length = None, 0  # of the current step
 
@@ -465,7 +467,8 @@ def pause(w):
     k, what, seconds = w.one(), w.random.choice(["ALL", "WRITE"]), min(w.length, 4)
     w.length = seconds
     w.fault("node %d has got CLIENT PAUSE %s" % (k, what),
-            lambda: w.nodes.ask(k, "CLIENT", "PAUSE", int(seconds * 1000), what), lambda: None, w.faulty, w.delays)
+            lambda: w.nodes.ask(k, "CLIENT", "PAUSE", int(seconds * 1000), what, port=CLIENT_PORT), lambda: None,
+            w.faulty, w.delays)
 
 
 @step(FAULTS)

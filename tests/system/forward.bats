@@ -86,7 +86,7 @@ has_sent_to_nodes() { [ "$(figure_at 0 cluster_link_output_bytes)" -gt "$1" ]; }
     printf -v value %0500d 0 # if several clients are ready, the node reads only 8 KB from each
     eventually is OK at 0 ACL SETUSER web on nopass "~a:*" +@all
     eventually is OK at 0 SET "a:{$key}" first
-    is OK at 1 CLIENT PAUSE 600000 WRITE
+    is OK only_at 1 CLIENT PAUSE 600000 WRITE
     before=$(figure_at 0 cluster_link_output_bytes)
     {
         resp AUTH web any
@@ -98,7 +98,7 @@ has_sent_to_nodes() { [ "$(figure_at 0 cluster_link_output_bytes)" -gt "$1" ]; }
     exec {client}<>"/dev/tcp/127.0.0.1/${PORTS[0]}"
     cat "$BATS_TEST_TMPDIR/requests" >&"$client"
     eventually has_sent_to_nodes $((before + 4500))
-    is OK at 1 CLIENT UNPAUSE
+    is OK only_at 1 CLIENT UNPAUSE
     is $'11 +OK\n1 -NOPERM No permissions to access a key\n1 $5\n1 first\n1 +OK' \
         sed 's/^ *//' <(tr -d '\r' <&"$client" | uniq -c)
     is 0 at 1 EXISTS "b:{$key}"
@@ -463,7 +463,7 @@ fill()
     eventually grep -q "\"GET\" \"{$k}.end\"" "$BATS_TEST_TMPDIR/seen"
     [ "$(grep -c "\"BLPOP\"" "$BATS_TEST_TMPDIR/seen")" = 1 ]
     started=$(date +%s%N)
-    at 1 CLIENT PAUSE 800
+    only_at 1 CLIENT PAUSE 800
     is 7 at 0 GET "$k"
     [ $((($(date +%s%N) - started) / 1000000)) -ge 800 ]
 }

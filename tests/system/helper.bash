@@ -306,6 +306,12 @@ at()
     redis-cli -h 127.0.0.1 -p "${PORTS[$1]}" "${@:2}"
 }
 
+# only_at I COMMAND...: at cluster-client-port, where commands such as CLIENT and SAVE concern only this node.
+only_at()
+{
+    redis-cli -h 127.0.0.1 -p "${CLIENT_PORTS[$1]}" "${@:2}"
+}
+
 # info_at I FIELD: prints a field of INFO at node I.
 info_at()
 {

@@ -200,7 +200,7 @@ joint_node()
         [ "$(info_at "$i" cluster_joint_requests)" = 0 ] || joint=$i
     done
     home=$(((joint + 1) % 3)) asked=$(((joint + 2) % 3))
-    is OK at "$home" CLIENT PAUSE 600000 WRITE
+    is OK only_at "$home" CLIENT PAUSE 600000 WRITE
     # With tracking, the node looks at each request again when its reply has arrived.
     exec {node}<>"/dev/tcp/127.0.0.1/${PORTS[asked]}"
     resp CLIENT TRACKING ON >&"$node"
@@ -209,7 +209,7 @@ joint_node()
     waits() { at "$asked" CLIENT LIST | grep -q 'cmd=eval'; }
     eventually waits
     is 1 at "$asked" EVAL "$script" 1 "${K[asked]}" "${K[joint]}"
-    is OK at "$home" CLIENT UNPAUSE
+    is OK only_at "$home" CLIENT UNPAUSE
     is :1 lines "$node" 1
     is 1 at "$asked" GET "${K[home]}"
     resp PING >&"$node"
@@ -423,14 +423,14 @@ slots()
     at "$joint" BLMOVE "${K[joint]}" "${K[home]}" LEFT LEFT 0 >/dev/null 3>&- &
     STARTED+=($!)
     eventually is 1 info_at "$home" cluster_joined_away
-    is OK at "$joint" CLIENT PAUSE 60000 WRITE
+    is OK only_at "$joint" CLIENT PAUSE 60000 WRITE
     exec {client}<>"/dev/tcp/127.0.0.1/${PORTS[other]}"
     printf -v element %3000000s ''
     resp RPUSH "${K[home]}" "$element" >&"$client"
     eventually is 1 info_at "$home" cluster_forward_passed_on
     is OK at "$home" CONFIG SET maxmemory-clients 2mb
     eventually not is 0 info_at "$home" evicted_clients
-    is OK at "$joint" CLIENT UNPAUSE
+    is OK only_at "$joint" CLIENT UNPAUSE
     is '-CLUSTERDOWN the node that has the data has not answered, so the outcome is unknown' lines "$client" 1
 }
 

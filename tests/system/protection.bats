@@ -60,7 +60,7 @@ all_are_protected() { status_says '^replicas  the kept keys would survive the cr
 
 @test "corral status does not wait for a node that is paused" {
     start_cluster 2 "${KEPT[@]}"
-    is OK at 1 CLIENT PAUSE 60000
+    is OK only_at 1 CLIENT PAUSE 60000
     run -0 "$CORRAL_BIN/corral" -p "$PORT" status
     [[ $output == *"The others could not all be asked"*requests* ]]
     kill -KILL "${PIDS[@]}"

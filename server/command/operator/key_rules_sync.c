@@ -10,10 +10,13 @@
 #include "server/base/escape.h"
 #include "server/base/log.h"
 #include "server/command/operator/effects.h"
+#include "server/core/pause.h"
 #include "server/groups/age_limits.h"
 #include "server/options/keep_words.h"
 
 enum { GENERATION_BYTES = 8, RULE_HEAD = 12, RULE_KEEP = 0, ENTRY_LAST_LOSS = 128 };
+
+enum { ENTRY_PAUSE = 131 };
 
 /* Where a value comes from. The numbers are in messages. */
 enum origin {
@@ -39,7 +42,8 @@ struct rule {
 
 struct key_rules {
     uint64_t started_us, generation;
-    uint64_t last_loss_us; /* as of this generation */
+    uint64_t last_loss_us;  /* as of this generation */
+    uint64_t pause_changes; /* the same */
     struct rule of[KEY_RULES];
 };
 
@@ -168,10 +172,21 @@ void key_rules_were_set(struct server *server, const char *name, bool at_all_nod
     }
 }
 
+/* Begins a new generation after CLIENT PAUSE or UNPAUSE. Returns the generation. */
+static uint64_t follow_pause(struct server *server)
+{
+    struct key_rules *k = server->key_rules;
+    uint64_t changes = pause_changes(server);
+
+    k->generation += changes != k->pause_changes;
+    k->pause_changes = changes;
+    return k->generation;
+}
+
 struct rules_summary key_rules_summary(struct server *server)
 {
     LOCKED(&server->options_lock);
-    struct rules_summary summary = {.generation = server->key_rules->generation};
+    struct rules_summary summary = {.generation = follow_pause(server)};
 
     for (unsigned i = 0; i < KEY_RULES; i++)
         summary.digests[i] = server->key_rules->of[i].version.digest;
@@ -205,6 +220,14 @@ static void put_entry(struct out *to, unsigned number, enum origin origin, uint6
     out_append(to, value, strlen(value));
 }
 
+static void put_pause(struct server *server, struct out *to)
+{
+    uint8_t entry[RULE_HEAD + PAUSE_STATE_BYTES] = {ENTRY_PAUSE};
+
+    pause_put_state(server, number_put(entry + 10, PAUSE_STATE_BYTES, 2));
+    out_append(to, entry, sizeof entry);
+}
+
 uint64_t key_rules_put(struct server *server, struct out *to)
 {
     const struct key_rules *k = server->key_rules;
@@ -213,7 +236,7 @@ uint64_t key_rules_put(struct server *server, struct out *to)
     LOCKED(&server->options_lock);
 
     follow_last_loss(server);
-    number_put(head, k->generation, GENERATION_BYTES);
+    number_put(head, follow_pause(server), GENERATION_BYTES);
     out_append(to, head, GENERATION_BYTES);
     for (unsigned i = 0; i < KEY_RULES; i++) {
         CHECK(options_get(&server->options, kinds[i].name, value));
@@ -221,6 +244,8 @@ uint64_t key_rules_put(struct server *server, struct out *to)
     }
     if (k->last_loss_us != 0)
         put_entry(to, ENTRY_LAST_LOSS, FROM_NOWHERE, k->last_loss_us, "");
+    if (k->pause_changes != 0)
+        put_pause(server, to);
     return k->generation;
 }
 
@@ -309,6 +334,8 @@ bool key_rules_take(struct server *server, struct slice message, struct rules_su
             follow_last_loss(server);
             continue;
         }
+        if (rule == ENTRY_PAUSE && len == PAUSE_STATE_BYTES)
+            pause_take_state(server, head + RULE_HEAD);
         if (rule >= KEY_RULES || head[1] >= ORIGINS || len >= sizeof value)
             continue; /* from a later version */
         snprintf(value, sizeof value, "%.*s", (int)len, (const char *)head + RULE_HEAD);

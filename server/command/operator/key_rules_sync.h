@@ -16,8 +16,10 @@
  *   RULES   8 generation, then for each option: 1 number   1 origin   8 microseconds   2 length   value
  *           answer: the same, with the values that the answering node has afterwards
  *
- * The entry with the number 128 is no option. It has the time of core/stats/last_loss.h, and older nodes skip
- * it.
+ * Nodes skip entries that they do not know. Those from 128 on are no options:
+ *
+ *   128   the time of core/stats/last_loss.h
+ *   131   the state of CLIENT PAUSE: core/pause.h
  *
  * All functions take server->options_lock, unless they say otherwise. */
 #ifndef CORRAL_KEY_RULES_SYNC_H

@@ -20,7 +20,7 @@
 
 enum { TEXT_MAX = 300 };
 
-/* Only the other node knows the address of its client. CLIENT LIST ID shows it there. */
+/* Only the other node knows the address of its client. CLIENT LIST ID shows it. */
 static void name_client_elsewhere(const struct exec *x, char *name, size_t len)
 {
     const struct routes *r = x->worker->routes.routes;

@@ -5,7 +5,10 @@
 #include <time.h>
 #include <unistd.h>
 
+#include <xxhash.h>
+
 #include "server/base/escape.h"
+#include "server/core/clients.h"
 #include "server/nodes/control/control_inside.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/loss/losses.h"
@@ -150,6 +153,9 @@ bool control_open(struct server *server, char *err, size_t err_len)
     if ((c->local = store_local_new(server->store)) == NULL)
         return false;
     identity_remember(c);
+    /* The time differs even if an old copy of the state file has been restored. */
+    clients_spread_ids(server->registry,
+                       XXH3_64bits_withSeed(&c->self, sizeof c->self, (uint64_t)clock_now_us()));
     return open_transport(c, err, err_len) && open_losses(c) && open_cluster(c, err, err_len);
 }
 

@@ -71,7 +71,8 @@ static void assume_user(struct worker *w, struct inbound *inbound, struct sessio
     struct slice line = asked->kind == PEER_TRANSACTION ? transaction_frame_user(rq->data) : rq->data;
 
     user_unpin(&s->user);
-    if (asked->kind == PEER_BUNDLE || s->dialect != DIALECT_RESP || line.len == 0)
+    if (asked->kind == PEER_BUNDLE || s->dialect != DIALECT_RESP || line.len == 0 ||
+        (asked->flags & PEER_LOCAL))
         return;
     if (inbound->script_user == NULL || inbound->script_user->line == NULL ||
         !slice_equals(slice_of(inbound->script_user->line), line)) {

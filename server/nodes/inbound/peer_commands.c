@@ -4,6 +4,7 @@
 #include "server/core/state.h"
 #include "server/command/operator/effects.h"
 #include "server/command/refuse.h"
+#include "server/nodes/remote/gather/admin_all.h"
 
 bool peer_command_is_for_nodes(const struct command *c, const struct request *rq)
 {
@@ -24,7 +25,8 @@ bool peer_command_allowed(struct exec *x, const struct entry *e)
 
     /* Unknown and incomplete commands may pass, because executing them returns the usual errors. */
     if (c == NULL || (s->dialect == DIALECT_RESP && !command_arity_ok(c->arity, e->request.argc)) ||
-        peer_command_is_for_nodes(c, &e->request) || c->asks == ASK_HERE_ONLY)
+        peer_command_is_for_nodes(c, &e->request) || c->asks == ASK_HERE_ONLY ||
+        ((x->asked->header.flags & PEER_LOCAL) && admin_all_is_part(c, &e->request)))
         return true;
     counter_add(x->counters, forward_forbidden, 1);
     if (worker_may_log(x->worker))

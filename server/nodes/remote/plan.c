@@ -8,6 +8,7 @@
 #include "server/nodes/remote/ask/late_delete.h"
 #include "server/nodes/remote/news/protection_news.h"
 #include "server/nodes/remote/ask/wait_left.h"
+#include "server/nodes/remote/gather/admin_all.h"
 #include "server/nodes/remote/gather/everywhere.h"
 #include "server/nodes/remote/gather/everywhere_now.h"
 #include "server/nodes/remote/gather/expected.h"
@@ -126,6 +127,15 @@ static struct plan plan_in_multi(struct exec *x, const struct command *command, 
     return (struct plan){.where = PLAN_REFUSED};
 }
 
+static struct plan plan_of_admin(struct exec *x)
+{
+    if (!in_multi(x))
+        return (struct plan){.where = PLAN_ADMIN};
+    return plan_refuse(
+        x, "ERR this CLIENT command needs other nodes, which a transaction cannot ask; send it by "
+           "itself, or use the cluster-client-port, where it means that node alone");
+}
+
 static struct plan plan_of_watch(struct exec *x, const struct key_place *place)
 {
     uint16_t node;
@@ -166,6 +176,8 @@ static struct plan plan_of_gather(const struct gather *g, const struct command *
 {
     if (g->snapshot != NULL)
         return (struct plan){.where = PLAN_SNAPSHOT};
+    if (admin_all_knows(command))
+        return (struct plan){.where = PLAN_ADMIN};
     if (command->asks == ASK_BY_QUEUE || command->asks == ASK_HERE_ONLY)
         return (struct plan){.where = command->asks == ASK_BY_QUEUE ? PLAN_SPLIT : PLAN_WATCH};
     return (struct plan){.where = command_asks_all(command) ? PLAN_ALL : PLAN_PARTS};
@@ -193,6 +205,8 @@ static struct plan plan_of(struct exec *x, struct entry *e, bool was_sent)
         return (struct plan){.where = PLAN_HERE};
     if (x->session->redirects && command->asks != ASK_ALL_AGREED)
         return redirect_plan(x, e, was_sent);
+    if (command->first_key == 0 && admin_all_concerns(x, command, &e->request))
+        return plan_of_admin(x);
     if (routes_all_here(x->server, routes) && !concerns_nodes_without_slots(x, command))
         return (struct plan){.where = PLAN_HERE};
     if (command->asks == ASK_BY_QUEUE)
@@ -265,6 +279,7 @@ static bool is_ready(struct exec *x, const struct command *command, struct reque
     case PLAN_SPLIT: return split_ready(x);
     case PLAN_SNAPSHOT: return snapshot_ready(x);
     case PLAN_ALL: return everywhere_ready(x, command, rq);
+    case PLAN_ADMIN: return admin_all_ready(x, command, rq);
     case PLAN_WATCH: return expected_watch(x, *rq);
     case PLAN_REFUSED: return false;
     }
@@ -296,6 +311,8 @@ void plan_end(struct exec *x, const struct command *command)
 {
     if (command_asks_all(command))
         everywhere_end(x, command);
+    else if (admin_all_knows(command))
+        admin_all_end(x, command);
     else
         several_nodes_end(x, command);
 }

@@ -16,6 +16,7 @@ struct plan {
         PLAN_SPLIT,    /* the same for a transaction: gather/split_transaction.h */
         PLAN_SNAPSHOT, /* the same, but atomic, for one that only reads: snapshot/snapshot.h */
         PLAN_ALL,      /* gather/everywhere.h */
+        PLAN_ADMIN,    /* gather/admin_all.h */
         PLAN_WATCH,    /* WATCH of keys at other nodes: gather/expected.h */
         PLAN_REFUSED   /* the client has got an error or MOVED, or the asking node has to look for the keys */
     } where;

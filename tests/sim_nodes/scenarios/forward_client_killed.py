@@ -8,7 +8,7 @@ def play(s):
         sent = s.info(1, "cluster_call_sent")
         client.send(["GET", key])
         s.until(lambda: s.info(1, "cluster_call_sent") > sent)
-        assert s.ask(1, "CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes") >= 1
+        assert s.ask_alone(1, "CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes") >= 1
         assert client.rest() == []
     assert s.pipeline(1, [["SET", key, 2], ["GET", key]]) == ["OK", "2"]
     assert s.info(1, "blocked_clients") == 0

@@ -32,7 +32,7 @@ def play(s):
     # If node 3 delays the requests for longer than shutdown-timeout, clients get errors, or their connection closes.
     s.until_agreed()
     keys = s.key_of(2), s.key_of(3)
-    assert s.ask(3, "CLIENT", "PAUSE", 600000) == "OK"
+    assert s.ask_alone(3, "CLIENT", "PAUSE", 600000) == "OK"
     many, one, memcached = ask_and_stop(s, 2, keys, 3)
     assert many.error().startswith("CLUSTERDOWN")
     assert any(line.startswith("SERVER_ERROR") for line in memcached.rest())

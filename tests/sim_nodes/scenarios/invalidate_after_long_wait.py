@@ -7,7 +7,7 @@ SETUP = {"nodes": 5}
 def play(s):
     s.until_voting()
     client = s.client(2)
-    assert s.ask(1, "CLIENT", "PAUSE", 20000) == "OK"
+    assert s.ask_alone(1, "CLIENT", "PAUSE", 20000) == "OK"
     client.send(["INVALIDATE", "PREFIX", "page:"])
     sleep(18)
     s.stop(5)

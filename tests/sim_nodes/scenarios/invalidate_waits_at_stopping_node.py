@@ -4,7 +4,7 @@ SETUP = {"nodes": 4}
 
 def play(s):
     client = s.client(4)
-    assert s.ask(1, "CLIENT", "PAUSE", 3000) == "OK"
+    assert s.ask_alone(1, "CLIENT", "PAUSE", 3000) == "OK"
     client.send(["INVALIDATE", "PREFIX", "page:"])
     s.nodes.stop(4)
     assert client.receive() == "OK"

@@ -7,7 +7,7 @@ SETUP = {"nodes": 5}
 def play(s):
     s.until_voting()
     client = s.client(4)
-    assert s.ask(1, "CLIENT", "PAUSE", 6000) == "OK"
+    assert s.ask_alone(1, "CLIENT", "PAUSE", 6000) == "OK"
     client.send(["INVALIDATE", "PREFIX", "page:"])  # it ends when all members agree on who they are
     sleep(0.1)
     s.nodes.stop(4)

@@ -8,7 +8,7 @@ def play(s):
     key, reader, replied = s.key_of(1), s.client(2), Event()
     price = "price:{%s}" % key
     assert s.ask(1, "MSET", key, "hot", price, "old") == "OK"
-    assert s.ask(3, "CLIENT", "PAUSE", 3000, "WRITE") == "OK"
+    assert s.ask_alone(3, "CLIENT", "PAUSE", 3000, "WRITE") == "OK"
     reply = s.meanwhile(lambda: (s.ask(1, "INVALIDATE", "PREFIX", "price:"), replied.set())[0])
     with s.within(4):
         for _ in range(100):

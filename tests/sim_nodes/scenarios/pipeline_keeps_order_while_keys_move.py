@@ -10,6 +10,6 @@ def play(s):
     sleep(1.5)
     s.start(4)
     s.until_agreed()
-    assert s.ask(4, "CLIENT", "PAUSE", 300, "WRITE") == "OK"
+    assert s.ask_alone(4, "CLIENT", "PAUSE", 300, "WRITE") == "OK"
     sleep(0.5)
     s.stop(4)

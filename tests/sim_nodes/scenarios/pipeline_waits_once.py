@@ -63,7 +63,7 @@ def jobs_follow_their_data(s):
     push = ["LPUSH", queue, job]
     for store in [["MSET", job, 1, s.key_of(3, "job:"), 1]], [["MULTI"], ["SET", job, 1], ["EXEC"]]:
         for announce in [push], [["MULTI"], push, ["EXEC"]], [["EVAL", "redis.call('LPUSH', KEYS[1], 1)", 1, queue]]:
-            assert s.ask(2, "CLIENT", "PAUSE", 100, "WRITE") == "OK"
+            assert s.ask_alone(2, "CLIENT", "PAUSE", 100, "WRITE") == "OK"
             client.send(*store, *announce, ["LLEN", queue])
             sleep(0.05)
             assert s.ask(3, "LLEN", queue) == 0
@@ -78,7 +78,7 @@ def locks_outlast_their_writes(s):
         for last, wait in ((["DEL", lock], lambda: s.until(lambda: not s.ask(3, "EXISTS", lock))),
                            (["PUBLISH", "done", 1], subscriber.receive)):
             client("MSET", data, 0, lock, 1)
-            assert s.ask(2, "CLIENT", "PAUSE", 100, "WRITE") == "OK"
+            assert s.ask_alone(2, "CLIENT", "PAUSE", 100, "WRITE") == "OK"
             client.send(*store, last)
             wait()
             assert s.ask(2, "GET", data) == "1"
@@ -121,7 +121,7 @@ def replies_stay_bounded(s):
     key, client = s.key_of(3, "hash:"), s.client(1)
     client("HSET", key, "field", LARGE * 10)
     before = s.info(3, "keyspace_hits")
-    assert s.ask(2, "CLIENT", "PAUSE", 100, "WRITE") == "OK"
+    assert s.ask_alone(2, "CLIENT", "PAUSE", 100, "WRITE") == "OK"
     client.send(["SET", s.key_of(2), 1], *[["HGETALL", key]] * 200)
     sleep(0.05)
     assert s.info(3, "keyspace_hits") - before == 3

@@ -19,11 +19,11 @@ def push_behind_paused_node(s, name, queue_node, push, length):
     """The first job is at node 3, which is not paused. The client is at node 1."""
     queue, client = s.key_of(queue_node, name), s.client(1)
     jobs = [s.key_of(3, name + "job:"), *s.some_keys_of(2, JOBS - 1, name + "job:")]
-    assert s.ask(2, "CLIENT", "PAUSE", 10000, "WRITE") == "OK"
+    assert s.ask_alone(2, "CLIENT", "PAUSE", 10000, "WRITE") == "OK"
     client.send(*(words for job in jobs for words in (["HSET", job, "data", 1], push(queue, job))), length(queue))
     sleep(0.2)
     assert s.ask(queue_node, *length(queue)) == 1
-    assert s.ask(2, "CLIENT", "UNPAUSE") == "OK"
+    assert s.ask_alone(2, "CLIENT", "UNPAUSE") == "OK"
     assert [client.receive() for _ in range(2 * JOBS + 1)][-1] == JOBS
 
 
@@ -34,7 +34,7 @@ def publish_behind_paused_node(s, subscribe, publish, in_transaction):
     requests = [["DEL", old], ["SETEX", key, 60, "new"], [publish, prefix, key]]
     s.ask(1, "SET", old, "old")
     subscriber(subscribe, prefix)
-    assert s.ask(2, "CLIENT", "PAUSE", 200, "WRITE") == "OK"
+    assert s.ask_alone(2, "CLIENT", "PAUSE", 200, "WRITE") == "OK"
     client.send(*([["MULTI"], *requests, ["EXEC"]] if in_transaction else requests))
     subscriber.receive()
     assert [s.ask(2, "GET", key), s.ask(3, "GET", old)] == ["new", None]
@@ -91,7 +91,7 @@ def push_beside_paused_push(s):
         name, client, subscriber = "beside:%d:" % number, s.client(1), s.client(1)
         paused, free = s.key_of(2, name), s.key_of(3, name)
         subscriber("SUBSCRIBE", name)
-        assert s.ask(2, "CLIENT", "PAUSE", 500, "WRITE") == "OK"
+        assert s.ask_alone(2, "CLIENT", "PAUSE", 500, "WRITE") == "OK"
         with s.frozen(1):  # the network may split the pipeline, and only requests that were read together can overtake
             client.send(*fan_out(paused), *fan_out(free), ["PUBLISH", name, "done"])
             sleep(0.01)
@@ -106,11 +106,11 @@ def push_behind_other_writes(s):
     for number, write in enumerate([["SET", 1], ["EXPIRE", 60], ["LTRIM", 0, 9], ["ZREM", "job"], ["DEL"]]):
         name, client = "other:%d:" % number, s.client(1)
         (key, between), queue = s.some_keys_of(2, 2, name), s.key_of(3, name)
-        assert s.ask(2, "CLIENT", "PAUSE", 10000, "WRITE") == "OK"
+        assert s.ask_alone(2, "CLIENT", "PAUSE", 10000, "WRITE") == "OK"
         client.send([write[0], key, *write[1:]], ["LPUSH", between, "job"], ["LPUSH", queue, "job"])
         sleep(0.2)
         assert s.ask(3, "LLEN", queue) == 0
-        assert s.ask(2, "CLIENT", "UNPAUSE") == "OK"
+        assert s.ask_alone(2, "CLIENT", "UNPAUSE") == "OK"
         assert [client.receive() for _ in range(3)][1:] == [1, 1]
 
 

@@ -23,7 +23,7 @@ def play(s):
         for secrets in [old, old + 1], [old + 1, old]:
             load(s, secrets, 1, 2, 3)
             sleep(0.2)
-        assert s.ask(joint, "CLIENT", "PAUSE", 50, "WRITE") == "OK"
+        assert s.ask_alone(joint, "CLIENT", "PAUSE", 50, "WRITE") == "OK"
         client.send(["DEL", key])
         sleep(0.01)
         load(s, [old + 1], first)

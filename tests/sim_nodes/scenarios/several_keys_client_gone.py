@@ -15,7 +15,7 @@ def play(s):
     s.until(lambda: s.info(1, "connected_clients") == 1 and s.info(1, "blocked_clients") == 0)
 
     # Node 2 keeps its keys, but does not execute writes.
-    assert s.ask(2, "CLIENT", "PAUSE", 600000, "WRITE") == "OK"
+    assert s.ask_alone(2, "CLIENT", "PAUSE", 600000, "WRITE") == "OK"
     client = s.client(1)
     number = client("CLIENT", "ID")
     client.send(["MSET", *(word for key in KEYS for word in (key, "v"))])
@@ -24,5 +24,5 @@ def play(s):
     assert client.error() == ("CLUSTERDOWN a node that holds some of the keys does not answer; "
                               "what it was asked to do may be done or not, the rest is")
     client.close()
-    assert s.ask(2, "CLIENT", "UNPAUSE") == "OK"
+    assert s.ask_alone(2, "CLIENT", "UNPAUSE") == "OK"
     s.until(lambda: s.info(1, "connected_clients") == 1 and s.info(1, "blocked_clients") == 0)

@@ -68,7 +68,7 @@ def locks_of_a_frozen_reader_expire(s):
 def expired_key_is_not_seen_beside_a_later_write(s):
     keys = later, lock, _ = [s.key_of(k, "expiry:") for k in (1, 2, 3)]
     s.ask(2, "SET", lock, 1, "PX", 50)
-    s.ask(3, "CLIENT", "PAUSE", 200, "ALL")
+    s.ask_alone(3, "CLIENT", "PAUSE", 200, "ALL")
     result = s.meanwhile(lambda: read(s.client(1), keys))
     s.until(lambda: s.ask(2, "GET", lock) is None)
     s.ask(1, "SET", later, 1)

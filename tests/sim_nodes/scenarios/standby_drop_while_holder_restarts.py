@@ -10,7 +10,7 @@ def play(s):
     standbys.begin(s)
     standby = s.nodes.standby_of(4)
     client = s.client(next(k for k in (1, 2, 3) if k != standby))
-    assert s.ask(4, "CLIENT", "PAUSE", 500) == "OK"
+    assert s.ask_alone(4, "CLIENT", "PAUSE", 500) == "OK"
     assert client(*DROP) == "OK"  # it comes so late through the feed that the standby takes it for the next one
     s.store(1, standbys.KEYS, "old")
     with s.cut([4]):

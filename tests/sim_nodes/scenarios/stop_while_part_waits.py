@@ -11,7 +11,7 @@ def play(s):
     client = s.client(4)
     s.nodes.stop(4)
     while 4 in s.nodes.running():
-        s.ask(1, "CLIENT", "PAUSE", 100)
+        s.ask_alone(1, "CLIENT", "PAUSE", 100)
         try:
             assert client("MGET", *keys) == ["value"] * 2
         except Gone:

@@ -114,13 +114,13 @@ class Pause(Wait):
     answer = "nil"
 
     def prepare(self):
-        assert self.at.plain.ask("CLIENT", "PAUSE", PATIENCE * 1000, "WRITE") == "+OK"
+        assert self.at.own.ask("CLIENT", "PAUSE", PATIENCE * 1000, "WRITE") == "+OK"
 
     def request(self):
         return [("GETDEL", self.key)]
 
     def finish(self):
-        assert self.at.plain.ask("CLIENT", "UNPAUSE") == "+OK"
+        assert self.at.own.ask("CLIENT", "UNPAUSE") == "+OK"
 
 
 class Several(Pause):

@@ -113,12 +113,14 @@ class Node:
         ports = [int(port or 0) for port in ports.split(",")]
         self.ports = {"resp": ports[0], "cluster": ports[2], "text": ports[1], "binary": ports[1]}
         self.plain = Link(ports[0])
+        self.own_port = ports[2] or ports[0]  # here, CLIENT PAUSE concerns only this node
+        self.own = Link(self.own_port)
         self.monitor = None
         self.slots = set()
 
     @property
     def control(self):
-        return self.monitor or self.plain
+        return self.monitor or self.own
 
     def set_password(self, password):
         """Sets the password for new clients."""
@@ -134,7 +136,7 @@ class Node:
     def set_monitor(self, on):
         if self.monitor:
             self.monitor.close()
-        self.monitor = Monitor(self.ports["resp"]) if on else None
+        self.monitor = Monitor(self.own_port) if on else None
 
     def heard(self, me):
         """Returns the requests that MONITOR has shown since the last call, without those of this program itself. ~

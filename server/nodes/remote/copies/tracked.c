@@ -446,6 +446,7 @@ static void on_answer(void *arg, struct call *call, const struct call_answer *an
         l->tracks = true;
         all_invalid(l->links);
     }
+    l->tracks |= tracking_has_listeners(l->links->worker->server->tracking);
     l->prefixes = l->prefixes_asked;
     if (is_before(l->lease_until, after(l->watched, (span){LEASE_MS})))
         l->lease_until = after(l->watched, (span){LEASE_MS});
@@ -491,7 +492,8 @@ static void expire_untracked_copies(struct worker *w, struct link *l)
     if (is_before(w->steady, l->unheard_until))
         return;
     if (l->unheard_until.ms != 0) {
-        if ((prefixes = tracking_wide(w->server->tracking)) == NULL || names_some(prefixes))
+        if ((prefixes = tracking_wide(w->server->tracking)) == NULL || names_some(prefixes) ||
+            tracking_has_listeners(w->server->tracking))
             all_invalid(l->links);
         blob_unpin(&prefixes);
     }
