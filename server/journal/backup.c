@@ -12,6 +12,7 @@
 #include "server/command/handlers.h"
 #include "server/journal/backup_file.h"
 #include "server/journal/backup_inside.h"
+#include "server/nodes/control/routes.h"
 #include "server/push/park.h"
 #include "server/options/kept_keys.h"
 
@@ -161,6 +162,14 @@ static const char *write_frame(struct backup *b, struct frame_writer *file, bool
     return why;
 }
 
+static bool has_all_keys(const struct backup_cut *cut)
+{
+    struct backup_coverage coverage = {0};
+
+    backup_coverage_add(&coverage, cut);
+    return coverage.slots == SLOTS && coverage.imbalance == 0 && !(coverage.flags & CUT_PULLS);
+}
+
 /* A key leaves a node like an atomic request, so none does during the visit. A key that arrives meanwhile
  * counts as being on its way. */
 static const char *write_part(struct backup *b, struct backup_file *file, int64_t *unix_ms)
@@ -179,6 +188,8 @@ static const char *write_part(struct backup *b, struct backup_file *file, int64_
     frames = journal_seal(b->reader);
     gate_depart(b->server->gate);
     *unix_ms = (int64_t)cut.unix_ms;
+    if (b->needs_all_keys && !has_all_keys(&cut))
+        return "keys have moved to another node, so run corral backup";
     for (; why == NULL && frames > 0; frames--)
         why = write_frame(b, &file->writer, &has_walked);
     if (why == NULL)
@@ -301,6 +312,13 @@ static void note_writing(struct backup *b, bool is_writing, post_address saver)
     b->saver = saver != 0 ? saver : b->saver;
 }
 
+static bool lacks_keys(const struct exec *x)
+{
+    const struct routes *r = x->worker->routes.routes;
+
+    return r != NULL && (!routes_all_here(x->server, r) || r->pulls);
+}
+
 /* Returns false if it has replied with an error. */
 static bool start(struct exec *x, post_address saver)
 {
@@ -311,8 +329,13 @@ static bool start(struct exec *x, post_address saver)
 
     if ((error = backup_refusal(x->server)) != NULL || (error = read_options(x->server, b)) != NULL)
         return reply_error(x, "%s", error);
+    if (!x->session->redirects && lacks_keys(x))
+        return reply_error(
+            x, "ERR nothing is saved now: other nodes have some of the keys. Run corral backup, or "
+               "save this node alone at its cluster-client-port");
     if (b->has_thread)
         pthread_join(b->thread, NULL);
+    b->needs_all_keys = !x->session->redirects;
     note_writing(b, true, saver);
     stats->began_ms = x->steady.ms;
     if ((b->has_thread = pthread_create(&b->thread, NULL, run, b) == 0))

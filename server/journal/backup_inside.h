@@ -35,6 +35,7 @@ struct backup {
     /* While a backup runs, only its thread uses these. */
     char path[PATH_MAX];
     char redis_path[PATH_MAX]; /* dbfilename, if it names a file of Redis; otherwise empty */
+    bool needs_all_keys;       /* the client uses `port`, where the cluster is one server */
     struct journal_reader *reader;
 
     /* Protects the other fields. The journal may be locked first, so do not call it with this lock. */

@@ -415,9 +415,9 @@ waits_for_pause() # COMMAND...
 
     start_cluster 3 --keep 'k:*' --dir "$DIR"
     fill 100
-    for i in 0 1 2 1; do is OK at "$i" SAVE; done
+    for i in 0 1 2 1; do is OK only_at "$i" SAVE; done
     has_keys 100 "$DIR"/*.corral
-    for i in 0 1 2; do at "$i" BGSAVE; done
+    for i in 0 1 2; do only_at "$i" BGSAVE; done
     for i in 0 1 2; do eventually is 0 info_at "$i" rdb_bgsave_in_progress; done
     set -- "$DIR"/backup*
     [ $# = 3 ]
@@ -427,6 +427,13 @@ waits_for_pause() # COMMAND...
     [[ $output == *"warning: the backup is incomplete: the files cover 2 nodes"* ]]
 }
 
+@test "at the port of a cluster, SAVE and BGSAVE are refused" {
+    start_cluster 2 --keep 'k:*' --dir "$DIR"
+    at 0 SAVE | grep '^ERR nothing is saved now: other nodes have some of the keys'
+    at 0 BGSAVE | grep '^ERR nothing is saved now: other nodes have some of the keys'
+    not compgen -G "$DIR/*.corral"
+}
+
 @test "restore fails if a key has moved to the joint node between the SAVEs of two nodes" {
     local joint i
 
@@ -434,12 +441,12 @@ waits_for_pause() # COMMAND...
     joint=$(holder_of '') # the empty key is in slot 0
     for ((i = 0; ; i++)); do [ "$(holder_of "k:$i")" = "$joint" ] || break; done
     is OK cli SET "k:$i" "$(printf %0200000d 1)" # a large key stays at the joint node for long
-    is OK at "$joint" SAVE
+    is OK only_at "$joint" SAVE
     is 0 cli COPY '' "k:$i"
-    is OK at $((1 - joint)) SAVE
+    is OK only_at $((1 - joint)) SAVE
     run -1 corral restore --check "$DIR"/*.corral
     [[ $output == *"warning: keys moved between the nodes"*"0 keys and"* ]]
-    is OK at "$joint" SAVE
+    is OK only_at "$joint" SAVE
     run -0 corral restore --check "$DIR"/*.corral
     [ "$output" = "1 keys and 0 libraries of functions can be restored" ]
 }

@@ -80,7 +80,7 @@ crash()
     start_cluster 2 --keep 'k:*'
     mkdir blocked.new
     is OK at 1 CONFIG SET dbfilename blocked
-    at 1 SAVE | grep '^ERR the backup has failed'
+    only_at 1 SAVE | grep '^ERR the backup has failed'
     PORT=${PORTS[0]}
     shows_it() { corral status | grep "^warning   127.0.0.1:${PORTS[1]}: The last backup has failed"; }
     eventually shows_it

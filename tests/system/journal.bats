@@ -239,7 +239,7 @@ is_recorded_briefly()
     for i in {1..100}; do echo "RPUSH k:$i $i"; done | cli >/dev/null
     for i in 0 1 2; do
         is OK at "$i" CONFIG SET dbfilename "$BACKUP.$i"
-        is OK at "$i" SAVE
+        is OK only_at "$i" SAVE
     done
     is OK cli FLUSHALL
     is "100 keys and 0 libraries of functions were restored" corral restore "$BACKUP".{0,1,2}

@@ -41,7 +41,8 @@ def manifest():
     eventually(lambda: client(k.host(1), "abc").info("cluster")["cluster_members_alive"] == 3)
     eventually(lambda: client(service, "abc").set("k", "v") and client(k.host(2), "abc").get("k") == "v")
     assert memcached_get(socket.create_connection((service, k.port("memcached"))), "abc", "k") == "v"
-    assert client(service, "abc").config_set("keep", "k*") and client(service, "abc").save()
+    assert client(service, "abc").config_set("keep", "k*")
+    assert redis.Redis(k.host(1), k.port("redis-cluster"), password="abc").save()
     assert client(service, "abc").config_get("dir") == {"dir": "/var/lib/corral"}
     assert refuses(client(service, None).ping, redis.AuthenticationError)
 
