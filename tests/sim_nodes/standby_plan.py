@@ -1,6 +1,7 @@
 """standby_plan.py - the plan of every fourth seed: a cluster with `keep` and `standby`, whose nodes crash."""
 import random
 
+import admins
 import deleters
 import illness_steps  # noqa: F401
 import limits
@@ -29,6 +30,7 @@ def plan_of(seed):
     time_steps.switch_on(plan, may_add_step=type(plan) in (Plan, StandbyPlan))
     snapshots.switch_on(plan)
     deleters.switch_on(plan, may_add_step=type(plan) is Plan)
+    admins.switch_on(plan, may_add_step=type(plan) is Plan)
     limits.switch_on(plan)
     return plan
 

@@ -5,6 +5,7 @@ import sys
 import unittest
 
 sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../chaos"))
+import admin_history  # noqa: E402
 import bystander_history  # noqa: E402
 import copy_history  # noqa: E402
 import delete_history  # noqa: E402
@@ -45,6 +46,31 @@ def miss(begin):
 class Judge(unittest.TestCase):
     def finds(self, why, violations):
         self.assertEqual({why} if why else set(), {violation.why for violation in violations})
+
+
+class Admins(Judge):
+    def test_ids_are_unique(self):
+        self.finds(None, admin_history.check_ids([op("ID", 1, 7), op("ID", 2, 8)]))
+        self.finds("two clients have the same id", admin_history.check_ids([op("ID", 1, 7), op("ID", 2, 7)]))
+        self.finds("an id is out of range", admin_history.check_ids([op("ID", 1, 2 ** 53)]))
+
+    def test_a_client_is_reached(self):
+        self.finds(None, admin_history.check_reach([op("KILL", 1, True), op("KILL", 2, False, UNKNOWN)], []))
+        self.finds(None, admin_history.check_reach([op("KILL", 1, False)], [(0, 2)]))
+        self.finds("a command has missed a client of another node", admin_history.check_reach([op("KILL", 1, False)], []))
+
+    def test_redirected_invalidations_arrive(self):
+        self.finds(None, admin_history.check_redirects([op(SET, 1, None)], []))
+        self.finds(None, admin_history.check_redirects([op(SET, 1, 0.5)], [(0, 2)]))
+        for delay, upsets in (0, []), (6, [(0, 9)]):
+            self.finds("a redirected invalidation is missing", admin_history.check_redirects([op(SET, 1, delay)], upsets))
+
+    def test_writes_wait(self):
+        def check(write):
+            return admin_history.check_pause(admin_history.Pause(op("PAUSE", 1), 3, [write], []))
+        for write in op(SET, 1.2), op(SET, 2, length=2), op(SET, 2, outcome=UNKNOWN):
+            self.finds(None, check(write))
+        self.finds("a write has passed CLIENT PAUSE", check(op(SET, 2)))
 
 
 class Copies(Judge):
