@@ -9,7 +9,7 @@ import sys
 import threading
 import time
 
-from compare import Client
+from compare import connect
 
 CLIENTS = 8
 
@@ -24,10 +24,10 @@ class Rights:
 
 def use(port, rights, ends, seed, found):
     dice = random.Random(seed)
-    client = Client(port, "web", "pw")
+    client = connect(port, "web", "pw")
     while time.monotonic() < ends:
         before = rights.settled()
-        answer = client.ask("GET", f"k{dice.randrange(100)}")
+        answer = client("GET", f"k{dice.randrange(100)}")
         if before is None or before != rights.changes:
             continue
         allowed = before % 4 == 0
@@ -35,15 +35,15 @@ def use(port, rights, ends, seed, found):
 
 
 def play(port, seconds):
-    admin, rights, found = Client(port), Rights(), []
-    assert admin.ask("ACL", "SETUSER", "web", "on", ">pw", "allkeys", "+get") == "+OK"
+    admin, rights, found = connect(port), Rights(), []
+    assert admin("ACL", "SETUSER", "web", "on", ">pw", "allkeys", "+get") == "+OK"
     ends = time.monotonic() + seconds
     clients = [threading.Thread(target=use, args=(port, rights, ends, seed, found)) for seed in range(CLIENTS)]
     for client in clients:
         client.start()
     while time.monotonic() < ends:
         rights.changes += 1
-        assert admin.ask("ACL", "SETUSER", "web", "-get" if rights.changes % 4 == 1 else "+get") == "+OK"
+        assert admin("ACL", "SETUSER", "web", "-get" if rights.changes % 4 == 1 else "+get") == "+OK"
         rights.changes += 1
         time.sleep(0.01)  # lets the clients use these rights for some time
     for client in clients:
