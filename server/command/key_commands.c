@@ -6,7 +6,7 @@
 #include "server/base/glob.h"
 #include "server/core/hooks.h"
 #include "server/command/arguments.h"
-#include "server/command/delete_guard.h"
+#include "server/command/fills/fills.h"
 #include "server/command/handlers.h"
 #include "server/command/run.h"
 #include "server/command/scan/scan_words.h"
@@ -23,7 +23,7 @@ void cmd_del(struct exec *x, struct request *rq)
     struct key keys[KEYS_AT_ONCE];
     struct store_edit edit;
     int64_t dropped = 0;
-    bool began = false;
+    bool began = false, exists;
 
     if (rq->argc > 2 && !command_begin_group(x, rq, 1, &began))
         return;
@@ -32,12 +32,8 @@ void cmd_del(struct exec *x, struct request *rq)
 
         for (uint32_t k = 0; k < n; k++) {
             store_edit_begin(x->store, x->local, &keys[k], x->now, &edit);
-            if (!delete_spares(x, &edit)) {
-                dropped += edit_exists(&edit);
-                /* Also drops an item that the client does not see, so that its fill is refused. */
-                protect_drop(x, &edit);
-            }
-            protect_deleted(x, &edit, false);
+            exists = edit_exists(&edit);
+            dropped += delete_key(x, &edit, DELETE_BY_RULE) && exists;
             store_edit_end(&edit);
         }
         i += n;
@@ -151,8 +147,8 @@ static void expire_key(struct exec *x, struct request *rq, const char *command, 
         store_edit_renew_cas(&edit);
     }
     /* The time is in the past, so the key expires now. The store must not get a time of 0 or less. */
-    else if (holds)
-        store_edit_drop(&edit);
+    else if (holds || (!edit_exists(&edit) && !is_before(x->now, expires)))
+        (void)delete_key(x, &edit, DELETE_HARD);
     store_edit_end(&edit);
     reply_stored_count(x, status, holds);
 }

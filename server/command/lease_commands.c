@@ -4,7 +4,7 @@
  * key has a fresh value, GETLEASE reads it without a lock, like GET. Otherwise, it opens an edit and writes
  * the reply before the edit ends. So the state of the lease and the value in the reply belong together. */
 #include "server/command/arguments.h"
-#include "server/command/delete_guard.h"
+#include "server/command/fills/fills.h"
 #include "server/command/handlers.h"
 #include "server/command/value.h"
 #include "server/command/words.h"
@@ -320,10 +320,10 @@ void lease_give_up(struct exec *x, const struct key *key, struct slice word)
 
 void cmd_invalidate(struct exec *x, struct request *rq)
 {
-    uint32_t grace_ms = (uint32_t)option_live(x->options, herd_grace_ms);
     struct key keys[KEYS_AT_ONCE];
     struct store_edit edit;
     int64_t there = 0;
+    bool exists;
 
     if (names_group(rq)) {
         /* command_row() is called only if a mode is set, so such a request may arrive here */
@@ -335,12 +335,8 @@ void cmd_invalidate(struct exec *x, struct request *rq)
 
         for (uint32_t k = 0; k < n; k++) {
             store_edit_begin(x->store, x->local, &keys[k], x->now, &edit);
-            if (!delete_spares(x, &edit)) {
-                there += edit_exists(&edit);
-                /* Also invalidates an item that the client does not see, so that its fill is refused. */
-                lease_invalidate(&edit, grace_ms);
-            }
-            protect_deleted(x, &edit, true);
+            exists = edit_exists(&edit);
+            there += delete_key(x, &edit, DELETE_INVALIDATE) && exists;
             store_edit_end(&edit);
         }
         i += n;

@@ -8,8 +8,11 @@
 #include "server/command/admission/admission.h"
 #include "server/command/arguments.h"
 #include "server/command/databases.h"
+#include "server/command/fills/fills.h"
+#include "server/command/fills/stale_keys.h"
 #include "server/command/handlers.h"
 #include "server/command/string/value_options.h"
+#include "server/store/eviction/keep_all.h"
 
 /* ---- moving a value ---- */
 
@@ -99,13 +102,14 @@ static void drop(struct exec *x, const struct key *key)
     store_edit_end(&edit);
 }
 
-static enum store_status put(struct exec *x, const struct key *key, const struct store_value *item)
+static enum store_status put(struct exec *x, const struct key *key, struct store_value *item,
+                             enum fill_how how)
 {
     struct store_edit edit;
     enum store_status status;
 
     store_edit_begin(x->store, x->local, key, x->now, &edit);
-    status = store_edit_put(&edit, item);
+    status = fill_string(x, &edit, item, how);
     store_edit_end(&edit);
     return status;
 }
@@ -124,6 +128,7 @@ static enum transfer_status transfer(struct exec *x, const struct key *from, con
                                      bool replaces, bool moves)
 {
     struct taken_value taken;
+    struct store_edit edit;
     enum store_status status = STORE_NO_SPACE;
     enum load_status load = take_value(x, from, moves, &taken);
 
@@ -135,14 +140,18 @@ static enum transfer_status transfer(struct exec *x, const struct key *from, con
     }
     taken.item.moves = taken.item.accepted = moves;
     if (load == LOADED && (!moves || may_move(x, from, to, taken.item.head.len)))
-        status = put(x, to, &taken.item);
+        status = put(x, to, &taken.item, FILL_IF_RULE);
     release_value(&taken);
     if (status != STORE_OK) {
         reply_store_refused(x, status);
         return TRANSFER_REFUSED;
     }
-    if (moves)
-        drop(x, from);
+    if (moves) {
+        store_edit_begin(x->store, x->local, from, x->now, &edit);
+        store_edit_drop(&edit);
+        delete_if_rule(x, &edit);
+        store_edit_end(&edit);
+    }
     return TRANSFERRED;
 }
 
@@ -227,6 +236,17 @@ void cmd_copy(struct exec *x, struct request *rq)
 
 /* ---- MSETNX ---- */
 
+/* After a stale value, the others are still judged, so that their loads end. */
+static bool goes_on(enum store_status status)
+{
+    return status == STORE_OK || status == STORE_LATE;
+}
+
+static enum store_status worse(enum store_status so_far, enum store_status next)
+{
+    return next == STORE_OK ? so_far : next;
+}
+
 static bool any_is_there(struct exec *x, const struct request *rq)
 {
     for (uint32_t i = 1; i < rq->argc; i += 2) {
@@ -251,11 +271,11 @@ void cmd_msetnx(struct exec *x, struct request *rq)
         reply_integer(x, 0);
         return;
     }
-    for (i = 1; i < rq->argc && status == STORE_OK; i += 2) {
+    for (i = 1; i < rq->argc && goes_on(status); i += 2) {
         struct key key = exec_key(x, rq, i);
         struct store_value item = {.head = rq->argv[i + 1], .may_be_lock = true, .backing = x->backing};
 
-        status = put(x, &key, &item);
+        status = worse(status, put(x, &key, &item, FILL_CONDITIONAL));
     }
     if (status == STORE_OK) {
         reply_integer(x, 1);
@@ -266,7 +286,7 @@ void cmd_msetnx(struct exec *x, struct request *rq)
 
         drop(x, &key);
     }
-    reply_store_refused(x, status);
+    reply_stored_count(x, status == STORE_LATE ? STORE_OK : status, 0);
 }
 
 /* ---- MSETEX ---- */
@@ -338,9 +358,20 @@ static enum store_status put_pair(struct exec *x, const struct request *rq, uint
         if (edit_exists(&edit))
             item.expires = edit.expires;
     }
-    status = store_edit_put(&edit, &item);
+    status = fill_string(x, &edit, &item, pairs->when == IF_ABSENT ? FILL_CONDITIONAL : FILL_PLAIN);
     store_edit_end(&edit);
-    return status;
+    return status == STORE_LATE && pairs->when != IF_ABSENT ? STORE_OK : status;
+}
+
+/* The copies of one request go together. Other values stay, because they may exist nowhere else. */
+static void evict_copies(struct exec *x, const struct request *rq, const struct pairs *pairs)
+{
+    for (uint32_t i = 2; i < pairs->end; i += 2) {
+        struct key key = exec_key(x, rq, i);
+
+        if (protect_has_rule(x, rq->argv[i]) && !store_keeps_by_name(x->store, key.db, rq->argv[i]))
+            (void)stale_keys_add(x, &key);
+    }
 }
 
 /* If a value is refused although the request was admitted, for example because it is larger than all memory,
@@ -350,6 +381,7 @@ void cmd_msetex(struct exec *x, struct request *rq)
     enum store_status status = STORE_OK;
     enum overdraft overdraft;
     struct pairs pairs;
+    uint64_t stale_values = x->counters->herd_late_fills;
     uint32_t i;
 
     if (!read_pairs(x, rq, &pairs))
@@ -361,10 +393,12 @@ void cmd_msetex(struct exec *x, struct request *rq)
     if (!admit_values(x, rq, (struct key_words){.first = 2, .last = pairs.end - 2, .step = 2}))
         return;
     overdraft = store_overdraw(x->local, OVERDRAFT_WHOLE);
-    for (i = 2; i < pairs.end && status == STORE_OK; i += 2)
-        status = put_pair(x, rq, i, &pairs);
+    for (i = 2; i < pairs.end && goes_on(status); i += 2)
+        status = worse(status, put_pair(x, rq, i, &pairs));
     store_overdraw(x->local, overdraft);
     if (status == STORE_OK) {
+        if (x->counters->herd_late_fills != stale_values)
+            evict_copies(x, rq, &pairs);
         reply_integer(x, 1);
         return;
     }
@@ -373,5 +407,5 @@ void cmd_msetex(struct exec *x, struct request *rq)
 
         drop(x, &key);
     }
-    reply_store_refused(x, status);
+    reply_stored_count(x, status == STORE_LATE ? STORE_OK : status, 0);
 }

@@ -1,6 +1,7 @@
 #include "server/command/read.h"
 
 #include "server/base/check.h"
+#include "server/command/fills/fills.h"
 #include "server/origin/origins.h"
 
 bool read_instead(struct exec *x, const struct key *key, const struct value_form *form, const void *arg)
@@ -47,7 +48,7 @@ enum read_absent read_missed(struct exec *x, const struct key *key, const struct
     if (x->session->parked == PARK_ASKING) /* this key or an earlier one has to be loaded first */
         return ABSENT_MISSED;
     switch (reads_missed(x, key, &edit)) {
-    case PROTECT_MISS:
+    case PROTECT_MISS: fill_missed(x, key); return ABSENT_MISSED;
     case PROTECT_PARKED: return ABSENT_MISSED;
     case PROTECT_RETRY: return ABSENT_RETRY;
     case PROTECT_STALE:

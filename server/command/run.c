@@ -15,6 +15,7 @@
 #include "server/command/admission/admission.h"
 #include "server/command/atomic/used_keys.h"
 #include "server/command/collection/blocking.h"
+#include "server/command/fills/stale_keys.h"
 #include "server/journal/core/journal.h"
 #include "server/journal/core/recording.h"
 #include "server/net/group_io.h"
@@ -207,6 +208,10 @@ void command_alone_with_all(struct exec *x)
 
 void command_end_alone(struct exec *x)
 {
+    /* A script that has only paused still needs its keys. */
+    if (x->worker->stale_keys != NULL &&
+        !(atomic_load_explicit(&x->server->modes, memory_order_relaxed) & SERVER_BUSY))
+        stale_keys_evict(x);
     if (x->turn_bytes == 0) {
         command_alone_with_all(x); /* the waiting clients may use other keys, too */
         blocking_serve(x);

@@ -48,6 +48,8 @@ struct address_limit;
 struct herd;
 struct fetching;
 struct herd_rules;
+struct open_fills;
+struct stale_key;
 struct origins;
 struct handover;
 struct loans;
@@ -197,6 +199,7 @@ struct server {
     struct herd_rules *_Atomic herd_rules;
     /* The keys that clients are loading now, see herd/loads/fetching.h; NULL: herd-protect says `no`. */
     struct fetching *_Atomic herd_fetching;
+    struct open_fills *open_fills;   /* command/fills/open_fills.h */
     struct store_shaper herd_shaper; /* also owned by herd/protect_rules.c */
     struct handover *handover;       /* moves granules between nodes; handover/handover.h */
     /* For transactions that read keys of several nodes: remote/snapshot/snapshot.h */
@@ -384,7 +387,8 @@ struct worker {
     struct timers timers;
     struct backpressure backpressure;
     struct growth growth;
-    instant now; /* the time at the beginning of this turn */
+    struct stale_key *stale_keys; /* of its atomic request; command/fills/stale_keys.h */
+    instant now;                  /* the time at the beginning of this turn */
     /* `now` on the steady clock, which nobody can set; timers and deadlines use it. */
     instant steady;
     int64_t ticks_ms;      /* steady.ms; the following fields are on the steady clock, too */

@@ -109,7 +109,7 @@ static int64_t min_lease_ms(const struct herd_rule *rule, const struct fill_prof
     return min_i64((int64_t)fill_profile->slowest_ms * 2, rule->park_ms * 3 / 4);
 }
 
-static uint8_t address_hash_of(const struct exec *x)
+uint8_t known_address(const struct exec *x)
 {
     return x->asked != NULL ? (x->asked->writer >> PEER_ASKER_ADDRESS_SHIFT) % PEER_ADDRESS_HASHES
                             : x->session->address_hash;
@@ -123,7 +123,7 @@ static void apply_rule(const struct exec *x, const struct known *k, int64_t leas
     by->looks_twice |= by->lock == OWN_LOCK_REREADS;
     by->backs_off = k->rule->lease_ms == 0;
     by->expects_slow = !by->backs_off || k->rule->park_ms > PARK_SHORT_MS;
-    by->address = k->rule->fixed_addresses ? address_hash_of(x) : 0;
+    by->address = k->rule->fixed_addresses ? known_address(x) : 0;
     by->late.ms = lease;
     /* A read over the loader's connection may block the value, but not in a large pool. If loads may be slow
      * and a crowd waits, this risk is worth a part of the wait. */

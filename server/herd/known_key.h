@@ -32,6 +32,8 @@ static inline struct slice known_name(const struct exec *x, const struct key *ke
 {
     return x->worker->routes.routes != NULL ? key_slice(key) : (struct slice){0};
 }
+/* Returns a hash of the client's address. */
+uint8_t known_address(const struct exec *x);
 /* Returns fetching_by.transaction. */
 static inline uint64_t known_transaction(const struct exec *x)
 {

@@ -87,8 +87,6 @@ static bool take_miss(struct exec *x, const struct key *key, struct fetching_by 
     by->own = OWN_NONE;
     if (!take_both(x, key, by->client, miss))
         return false;
-    if (by->transaction != 0 && miss->cleared_in == by->transaction)
-        miss->when = miss->cleared;
     by->own = fetching_has_changed(x->server->herd->fetching, by->key, miss->when) ? OWN_OLD : OWN_FRESH;
     by->missed_twice = miss->streak > 1;
     return true;
@@ -149,13 +147,14 @@ static uint32_t note_took(struct exec *x, const struct known *k, const struct fe
 
 /* The refused value may also be a new one, which its client has not loaded. So the value in the cache has to
  * go, and those that are being loaded are old, also with a lease. */
-static void refuse(struct exec *x, struct store_edit *edit, const struct fetching_value *v, bool own)
+static enum protect_late refuse(struct exec *x, struct store_edit *edit, const struct fetching_value *v,
+                                bool own, bool is_hash)
 {
-    bool drops = !v->late || !lease_is_out(edit);
+    bool drops = (!v->late || !lease_is_out(edit)) && !(is_hash && edit->found && state_exists(edit->state));
 
     herd_note_late(x, herd_name(edit));
     if (v->verdict == VALUE_IGNORE && !v->late && edit->found)
-        return;
+        return PROTECT_SUPERSEDED;
     if (!v->late && !own)
         fetching_changed(x->server->herd->fetching, edit->key.hash);
     if (drops && edit->found)
@@ -164,6 +163,7 @@ static void refuse(struct exec *x, struct store_edit *edit, const struct fetchin
         protect_drop(x, edit); /* which spares the value of a soft delete */
     store_edit_note_refused(edit);
     herd_changed(x->server, edit->key.db, herd_name(edit), false);
+    return v->late ? PROTECT_LATE : PROTECT_LATE_UNSAID;
 }
 
 /* Returns false if the value is probably a writer's, which needs no reload. */
@@ -237,6 +237,8 @@ enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, str
 
     v.late |= k.rule != NULL && (protect_was_missed_elsewhere(x) ||
                                  (own && miss.moved != misses_moved(x->worker, herd_name(edit))));
+    bool is_stale = v.verdict > VALUE_PROBATION || v.late;
+
     if (is_there && v.verdict != VALUE_PURGE) /* the same bytes again prove nothing, and do no harm */
         v.verdict = edit->brief && (v.verdict != VALUE_STORE || v.late) ? VALUE_PROBATION : VALUE_STORE;
     bool accepts = v.verdict <= VALUE_PROBATION && (is_there || !v.late);
@@ -271,15 +273,14 @@ enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, str
     if (k.rule != NULL && v.ends_fetch)
         fill_profiles_note_sign(h->fill_profiles, k.prefix, &v, by.now);
     if (accepts)
-        return PROTECT_IN_TIME;
+        return is_stale ? PROTECT_LATE_SAME : PROTECT_IN_TIME;
     if (v.answers && (by.lock == OWN_LOCK_EXCLUDES || (by.lock == OWN_LOCK_REREADS && v.spare > 2)))
         advice_note(&h->advice, herd_name(edit), (struct advice_cause){.reason = ADVICE_LOCK});
-    refuse(x, edit, &v, own);
-    return v.late ? PROTECT_LATE : PROTECT_LATE_UNSAID;
+    return refuse(x, edit, &v, own, value == NULL);
 }
 
 /* The old value is not served for longer than it would have been without the delete. */
-void protect_drop_slow(struct exec *x, struct store_edit *edit)
+void protect_drop(struct exec *x, struct store_edit *edit)
 {
     const struct herd_rule *rule = known_rule(x->server, herd_name(edit));
     int64_t grace_ms;
@@ -295,19 +296,16 @@ void protect_drop_slow(struct exec *x, struct store_edit *edit)
     (void)lease_invalidate(edit, (uint32_t)grace_ms);
 }
 
+/* A loader may fill a hash with MULTI, DEL, HSET, EXEC, which is no change. If no value follows, the fence
+ * still counts the delete. */
 void protect_note_delete(struct exec *x, const struct key *key)
 {
     struct fetching *f = x->server->herd->fetching;
     struct miss own;
-    bool was_fresh = x->alone && open_misses_get(x->worker, key->hash, places_owner(x), &own) &&
-                     !fetching_has_changed(f, key->hash, own.when);
 
-    fetching_changed(f, key->hash);
-    if (was_fresh) {
-        own.cleared = fetching_time(f);
-        own.cleared_in = known_transaction(x);
-        open_misses_put(x->worker, &own);
-    }
+    if (!x->alone || !open_misses_get(x->worker, key->hash, places_owner(x), &own) ||
+        fetching_has_changed(f, key->hash, own.when))
+        fetching_changed(f, key->hash);
 }
 
 void protect_deleted_slow(struct exec *x, const struct store_edit *edit, bool copy)

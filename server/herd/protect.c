@@ -466,6 +466,19 @@ enum protect_verdict protect_missed(struct exec *x, const struct key *key, struc
     return PROTECT_MISS;
 }
 
+void protect_missed_quietly(struct exec *x, const struct key *key)
+{
+    struct known k;
+
+    if (!protect_on(x) || protect_fetching(x) == NULL || key->db == DATABASE_OF_NOTHING ||
+        !known_find(x, key, &k) || k.rule == NULL || known_has_origin(x, key))
+        return;
+    struct fetching_by by = known_fetch(x, key, NULL, &k);
+
+    fetching_missed_quietly(x->server->herd->fetching, &by);
+    remember(x, key);
+}
+
 bool protect_untold(struct exec *x, struct slice name, bool several, bool *has_place)
 {
     struct key key = store_key_in(x->store, server_db(x->server, x->session->db), name);

@@ -74,6 +74,9 @@ enum protect_verdict {
 enum protect_verdict protect_missed(struct exec *x, const struct key *key, struct store_edit *edit,
                                     bool strings);
 
+/* Call this after a miss for which no reader waits, such as that of a field. It needs a rule to count. */
+void protect_missed_quietly(struct exec *x, const struct key *key);
+
 /* Returns true if the key has a rule, and a client is loading it without having asked for a lease. */
 bool protect_is_loaded(struct exec *x, const struct key *key);
 
@@ -135,8 +138,10 @@ bool protect_end(struct exec *x, struct several_keys *several);
 
 enum protect_late {
     PROTECT_IN_TIME,
-    PROTECT_LATE,       /* do not store the value, and say so */
-    PROTECT_LATE_UNSAID /* do not store the value, and send the usual reply */
+    PROTECT_LATE,        /* do not store the value, and say so */
+    PROTECT_LATE_UNSAID, /* do not store the value, and send the usual reply */
+    PROTECT_SUPERSEDED,  /* the same, but the cached value is fresh */
+    PROTECT_LATE_SAME,   /* store it, because the key has this value already. The rest of its fill is stale */
 };
 enum protect_store {
     PROTECT_WHOLE,
@@ -146,8 +151,8 @@ enum protect_store {
     PROTECT_PART
 };
 /* Call this when a client stores a complete value. If the value is late, this usually deletes the one in the
- * cache, because nobody knows which of them is newer. `value` is NULL for a collection. `is_there` is true if
- * the key already has this value, so that it is never late. */
+ * cache, because nobody knows which of them is newer. `value` is NULL for a hash, which the caller has to
+ * evict. `is_there` is true if the key already has this value, so that it is never late. */
 enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, struct store_value *value,
                                     bool is_there, enum protect_store how);
 /* Returns true if the client's own node says that the client has missed this key, although this node does not
@@ -193,18 +198,6 @@ static inline void protect_came(struct exec *x, struct store_edit *edit, struct 
     if (protect_may_be_late(x, &edit->key) && !protect_is_refreshed(x, edit))
         (void)protect_came_slow(x, edit, value, true, PROTECT_CONDITIONAL);
 }
-/* If the request has a condition such as NX, tell its client that a late value was not stored, because the
- * value may be a lock. */
-static inline enum protect_late protect_is_late(struct exec *x, struct store_edit *edit,
-                                                struct store_value *value, bool is_plain)
-{
-    return protect_may_be_late(x, &edit->key)
-               ? protect_came_slow(x, edit, value,
-                                   edit->found && state_shows(edit->state) &&
-                                       slice_equals(store_edit_value(edit), value->head),
-                                   is_plain ? PROTECT_WHOLE : PROTECT_CONDITIONAL)
-               : PROTECT_IN_TIME;
-}
 
 /* Call this when a client deletes a key, inside of the edit, whether the key exists or not. `copy` is true if
  * the client has said that the value is a copy (INVALIDATE). */
@@ -225,15 +218,8 @@ static inline void protect_deleted(struct exec *x, const struct store_edit *edit
         (copy || protect_has_rule(x, key_slice(&edit->key))))
         forgotten_deleted(fetching->forgotten, edit->key.hash, x->steady);
 }
-void protect_drop_slow(struct exec *x, struct store_edit *edit);
 /* Like store_edit_drop(), for a client's delete. With `deletes soft`, the value is kept as a stale one. */
-static inline void protect_drop(struct exec *x, struct store_edit *edit)
-{
-    if (protect_on(x))
-        protect_drop_slow(x, edit);
-    else
-        store_edit_drop(edit);
-}
+void protect_drop(struct exec *x, struct store_edit *edit);
 /* Call this before all keys of a database are deleted. */
 static inline void protect_flushing(struct server *server)
 {

@@ -11,11 +11,12 @@ The row in the database has a version. The value of each operation is a version:
 (2) With a rule or with leases, no read returns a version that is older than that of an acknowledged DEL.
 (3) A key has one lease at a time. So when a lease was granted, the fills of all earlier ones are refused.
 (4) If the client with the lease disconnects, a waiting client gets the lease.
-(5) If plain reads keep arriving during a load, one of them loads the key again, and so corrects a late commit."""
+(5) If plain reads keep arriving during a load, one of them loads the key again, and so corrects a late commit.
+(6) A read returns only a part of a value (PART) while a fill with several single commands is running, and never else."""
 from history import DEL, GET, MISS, OK, Violation
 from job_history import is_upset
 
-QUERY, FILL = "QUERY", "FILL"
+QUERY, FILL, PART = "QUERY", "FILL", "PART"
 
 
 def too_many_queries(herd, most, disturbances=()):
@@ -68,6 +69,13 @@ def old_versions(herd, grace=0):
             for delete in herd if delete.kind == DEL and delete.outcome == OK
             for read in herd if read.kind == GET and read.outcome == OK
             if read.begin > delete.end + grace and read.value < delete.value]
+
+
+def parts(herd, is_atomic):
+    fills = [o for o in herd if o.kind == FILL and not is_atomic]
+    return [Violation(read.key, "a read got a value that nobody wrote", [*(o for o in herd if o.kind not in (GET, PART)), read])
+            for read in herd if read.kind == PART
+            if not any(fill.outcome != OK or fill.begin <= read.end and read.begin <= fill.end for fill in fills)]
 
 
 def two_leases(herd):

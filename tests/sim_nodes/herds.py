@@ -5,6 +5,7 @@ from functools import partial
 
 import batch_herds
 import pages
+import part_herds
 from caller import Callers
 from framework_herds import BEHAVIOURS, FrameworkHerd
 from herd_history import FILL, QUERY, load_time, not_taken_over, old_versions, reloads, too_many_queries, two_leases
@@ -14,7 +15,7 @@ from machine import Thread, sleep
 RULE = "ruled:* park 2000 lease 1000; page:*; soft:* deletes soft; fixed:* addresses fixed"
 # Each seed has about half of these. README.md explains them.
 FEATURES = ["timestamps", "shared", "pools", "slow keys", "expiry", "deletes", "disconnects", "soft deletes", *BEHAVIOURS,
-            "fixed addresses"]
+            "fixed addresses", "fills in parts"]
 READERS = 20
 HANDFUL = 14    # queries without a rule: 8 for a new kind of key, and 2 and 4 more if the value is late
 PAUSE = 1.5     # seconds at most between two herds
@@ -81,7 +82,7 @@ class Herds(Callers):
         self.features, self.pages, self.frameworks = self.plan.herds, [], []
         self.applications = {name: [shape(self, alias) for alias in (1, 2, 3)] for name, shape in pages.SHAPES.items()}
         self.run(self.play, self.caller(), [self.caller() for _ in range(READERS)])
-        self.batches = []
+        self.batches, self.parts = [], []
         if self.protection != "no":
             self.run(self.play_batches, *(self.caller(["SELECT", batch_herds.DB]) for _ in range(1 + batch_herds.READERS)))
 
@@ -98,7 +99,10 @@ class Herds(Callers):
     def play_batches(self, writer, *readers):
         """Its threads are not in self.threads, because the other herds wait for those."""
         while not self.over.wait(writer.rng.uniform(0, 2 * PAUSE)):
-            herd = batch_herds.BatchHerd(self, len(self.batches), self.protection == RULE and writer.rng.random() < 0.6)
+            if in_parts := self.protection == RULE and "fills in parts" in self.features and writer.rng.random() < 0.5:
+                herd = part_herds.PartHerd(writer.rng, len(self.parts))
+            else:
+                herd = batch_herds.BatchHerd(self, len(self.batches), self.protection == RULE and writer.rng.random() < 0.6)
             tasks = [partial(herd.change, writer), *(partial(herd.read, call) for call in readers)]
             threads = [Thread(task) for task in tasks]
             for thread in threads:
@@ -106,7 +110,7 @@ class Herds(Callers):
             for thread in threads:
                 thread.join()
             herd.read(readers[0])
-            self.batches.append(herd)
+            (self.parts if in_parts else self.batches).append(herd)
 
     def play(self, writer, readers):
         for number in itertools.count():
@@ -157,6 +161,8 @@ class Herds(Callers):
             found += two_leases(herd.operations) if kind == "leased" else []
         for herd in self.batches:
             found += herd.wrong(self.weather.faulty)
+        for herd in self.parts:
+            found += herd.wrong(self.weather.faulty, self.weather.moves)
         for herd in self.frameworks:
             found += herd.wrong(self.weather.faulty, upsets + self.weather.moves + self.weather.delays)
         for page in self.pages:

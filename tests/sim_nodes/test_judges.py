@@ -337,6 +337,11 @@ class Herds(Judge):
         self.finds("a late fill was kept", herd_history.old_versions([op(DEL, 1, 2), op(GET, 3, 1)]))
         self.finds(None, herd_history.old_versions([op(DEL, 1, 2), op(GET, 1.2, 1), op(GET, 3, 2)]))
 
+    def test_a_part_of_a_value(self):
+        for why, begin, is_atomic in (None, 1, False), ("a read got a value that nobody wrote", 3, False), \
+                                     ("a read got a value that nobody wrote", 1, True):
+            self.finds(why, herd_history.parts([op(FILL, 1, 1), op(herd_history.PART, begin, 1)], is_atomic))
+
     def test_two_leases(self):
         self.finds("a fill was kept although another client had the lease",
                    herd_history.two_leases([*self.TWO, op(FILL, 2, 1, connection=1)]))

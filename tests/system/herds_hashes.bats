@@ -99,6 +99,10 @@ hears()
     hears 7 '*2' '$1' a '$1' 1
 }
 
+@test "no command bypasses a rule" {
+    python3 "$CORRAL_ROOT/tests/system/herds/every_command.py"
+}
+
 @test "a late fill of a hash is refused" {
     start_node --herd-protect 'page:* park 600000 lease 600000' --lease-max-ms 600000 # the node remembers a miss for that long
     for fd in 5 6; do connect $fd; done

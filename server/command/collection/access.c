@@ -13,6 +13,7 @@
 #include "server/command/arguments.h"
 #include "server/command/collection/ahead.h"
 #include "server/command/collection/timed.h"
+#include "server/command/fills/hash_fills.h"
 #include "server/herd/loads/reload.h"
 #include "server/herd/refresh.h"
 
@@ -156,53 +157,57 @@ enum access_found reading_retry(struct exec *x, const struct key *key, enum coll
     return open_reading(x, key, kind, OPEN_AGAIN | OPEN_QUIETLY, r);
 }
 
-/* Returns true if the client must get a miss although the collection exists, so that it loads it again. */
-static bool __attribute__((noinline)) sends_to_refresh(struct exec *x, const struct key *key)
+static enum access_found may_show(struct exec *x, const struct key *key, const struct request *rq)
 {
     struct store_peek peek;
 
     if (store_look(x->store, x->local, key, x->now, false, &peek) == PEEK_MISS ||
-        !state_is_collection(peek.state) || !store_peek_ok(&peek))
-        return false;
-    return reload_send(x, key) || (peek.herded && refresh_is_due(peek.expires, &peek.herd, x->now) &&
-                                   refresh_send(x, key, &peek.herd));
+        !state_is_collection(peek.state))
+        return ACCESS_FOUND;
+    if (store_peek_ok(&peek) &&
+        (reload_send(x, key) || (peek.herded && refresh_is_due(peek.expires, &peek.herd, x->now) &&
+                                 refresh_send(x, key, &peek.herd))))
+        return ACCESS_ABSENT;
+    return x->woken ? fill_await_rest(x, key, (struct field_list){rq->argv + 2, rq->argc - 2, 1})
+                    : ACCESS_FOUND;
 }
 
-enum access_found reading_fetch(struct exec *x, const struct key *key, enum collection_kind kind,
-                                struct reading *r)
+enum access_found reading_may_show(struct exec *x, const struct key *key, const struct request *rq,
+                                   struct reading *r)
+{
+    enum access_found found = may_show(x, key, rq);
+
+    if (found != ACCESS_FOUND)
+        begin_reading(x, r);
+    if (found == ACCESS_ABSENT)
+        count_lookup(x, false, false);
+    return found;
+}
+
+enum access_found reading_missed(struct exec *x, const struct key *key, const struct request *rq,
+                                 struct reading *r, uint64_t misses, uint64_t expired)
 {
     /* A hash in which all fields have expired still exists in the store, but is read as missing. So limit the
      * retries. */
     enum { TRIES = 3 };
-    uint64_t misses, expired;
+    enum access_found found = ACCESS_ABSENT;
     struct store_edit edit;
-    enum access_found found;
-    unsigned tries = 0;
 
-    if ((protect_on(x) || x->woken) && sends_to_refresh(x, key)) {
-        begin_reading(x, r);
-        count_lookup(x, false, false);
-        return ACCESS_ABSENT;
-    }
-    do {
-        misses = x->counters->keyspace_misses;
-        expired = x->counters->expired_on_read;
-        found = reading_open(x, key, kind, r);
-        if (found != ACCESS_ABSENT || (protect_fetching(x) == NULL && !protect_on(x)))
-            return found;
-        switch (protect_missed(x, key, &edit, false)) {
-        case PROTECT_RETRY:
-            if (++tries == TRIES)
-                return ACCESS_ABSENT;
+    for (unsigned tries = 1; found == ACCESS_ABSENT && (protect_fetching(x) != NULL || protect_on(x));
+         tries++) {
+        enum protect_verdict verdict = protect_missed(x, key, &edit, false);
+
+        if (verdict != PROTECT_PARKED && (verdict != PROTECT_RETRY || tries == TRIES))
             break;
-        case PROTECT_PARKED: found = ACCESS_REFUSED; break;
-        case PROTECT_MISS:
-        case PROTECT_STALE: return ACCESS_ABSENT;
-        }
         /* The key will be read again, and this read is counted then. */
         __atomic_store_n(&x->counters->keyspace_misses, misses, __ATOMIC_RELAXED);
         __atomic_store_n(&x->counters->expired_on_read, expired, __ATOMIC_RELAXED);
-    } while (found == ACCESS_ABSENT);
+        if (verdict == PROTECT_PARKED)
+            return ACCESS_REFUSED;
+        if (x->woken && (found = reading_may_show(x, key, rq, r)) != ACCESS_FOUND)
+            break;
+        found = reading_open(x, key, COLLECTION_HASH, r);
+    }
     return found;
 }
 
@@ -753,6 +758,8 @@ void remove_members(struct exec *x, const struct request *rq, enum collection_ki
         return;
     for (uint32_t i = 2; i < rq->argc; i++)
         removed += writing_remove(&w, rq->argv[i]);
+    if (kind == COLLECTION_HASH)
+        delete_if_rule(x, &w.edit);
     status = writing_close(&w);
     reply_collection_count(x, status, removed);
 }

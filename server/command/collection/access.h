@@ -55,11 +55,13 @@ static inline enum access_found reading_open_first(struct exec *x, const struct 
 
     return reading_open(x, &key, kind, r);
 }
-/* Like reading_open(), but for HGET, HMGET and HGETALL. If herd-protect has a rule for a missing key, the
- * client either waits until another client has loaded it, or gets a miss and has to load it itself.
- * ACCESS_REFUSED can also mean that the request is waiting. */
-enum access_found reading_fetch(struct exec *x, const struct key *key, enum collection_kind kind,
-                                struct reading *r);
+/* The two slow parts of reading_fetch() in fills/hash_fills.h. The first returns ACCESS_ABSENT if the client
+ * must get a miss although the hash exists, and ACCESS_REFUSED if it waits for the rest of the hash. The
+ * second gets the values that keyspace_misses and expired_on_read had before the miss. */
+enum access_found reading_may_show(struct exec *x, const struct key *key, const struct request *rq,
+                                   struct reading *r);
+enum access_found reading_missed(struct exec *x, const struct key *key, const struct request *rq,
+                                 struct reading *r, uint64_t misses, uint64_t expired);
 /* Like reading_open(), but a key that holds another type counts as missing. */
 enum access_found reading_try(struct exec *x, const struct key *key, enum collection_kind kind,
                               struct reading *r);

@@ -20,14 +20,6 @@ static inline void load_ahead(struct exec *x, const struct request *rq, uint32_t
         load_members(x, rq, first, step);
 }
 
-/* Returns true for the HMGET with which .NET's distributed cache reads the expiry of an entry. No load
- * follows its miss: the client only renews the entry, or reads the value with another request. */
-static inline bool reads_only_expiry(const struct request *rq)
-{
-    return rq->argc == 4 && slice_equals(rq->argv[2], slice_of("absexp")) &&
-           slice_equals(rq->argv[3], slice_of("sldexp"));
-}
-
 /* Replies for the members from argument 2 on. If `several` is true, the reply is an array. This function is
  * inlined, because many requests only do this. */
 static inline __attribute__((always_inline)) void
@@ -38,9 +30,7 @@ reply_for_members(struct exec *x, const struct request *rq, enum collection_kind
     struct reading r;
 
     load_ahead(x, rq, 2, 1);
-    if ((kind == COLLECTION_HASH && !(several && reads_only_expiry(rq))
-             ? reading_fetch(x, &key, kind, &r)
-             : reading_open(x, &key, kind, &r)) == ACCESS_REFUSED)
+    if (reading_open(x, &key, kind, &r) == ACCESS_REFUSED)
         return;
     if (several)
         reply_array(x, rq->argc - 2);

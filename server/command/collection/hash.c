@@ -8,68 +8,18 @@
 #include "server/command/collection/draw.h"
 #include "server/command/collection/long_reply.h"
 #include "server/command/collection/scan.h"
+#include "server/command/fills/hash_fills.h"
 #include "server/command/handlers.h"
 #include "server/command/string/float.h"
-#include "server/herd/loads/reload.h"
 #include "server/herd/refresh.h"
 #include "server/store/eviction/sample_queue.h"
 #include "server/store/write_times.h"
 
 /* ---- writing ---- */
 
-static bool has_pairs(const struct writing *w, const struct request *rq)
+static struct field_list pairs_of(const struct request *rq)
 {
-    struct slice value;
-
-    for (uint32_t i = 2; i < rq->argc; i += 2) {
-        if (!writing_find(w, rq->argv[i], &value) || !slice_equals(value, rq->argv[i + 1]))
-            return false;
-    }
-    return true;
-}
-
-static uint64_t count_overwritten(const struct writing *w, const struct request *rq)
-{
-    uint64_t count = 0;
-
-    for (uint32_t i = 2; i < rq->argc; i += 2)
-        count += writing_find(w, rq->argv[i], NULL);
-    return count;
-}
-
-/* Returns true if the request may bring a whole copy, and not just some of its fields. */
-static bool is_whole(const struct exec *x, const struct request *rq, const struct writing *w)
-{
-    if (rq->argc == 4)
-        return false;
-    return w->image == NULL ||
-           (protect_has_rule(x, rq->argv[1]) && count_overwritten(w, rq) * 2 > collection_count(w->image));
-}
-
-/* Returns true if the client missed the key, but fills it too late (see protect.h). Then the edit has ended,
- * and nothing is stored. The client gets the same reply as after a successful store, because there is no
- * other reply. Many programs fill a hash field by field. */
-static bool refuse_if_late(struct exec *x, const struct request *rq, struct writing *w)
-{
-    bool refreshes;
-
-    if (!protect_may_be_late(x, &w->edit.key))
-        return false;
-    refreshes = w->image != NULL && refresh_runs(x, &w->edit);
-    if (refreshes && rq->argc - 2 <= collection_count(w->image))
-        return false; /* at most half of the fields, so it is a change and not the new copy */
-    if (w->image != NULL && count_overwritten(w, rq) == 0 && reload_is_rest_of_fill(x, &w->edit.key)) {
-        w->edit.announced = true;
-        return false;
-    }
-    if (protect_came_slow(x, &w->edit, NULL, has_pairs(w, rq),
-                          is_whole(x, rq, w) ? PROTECT_WHOLE : PROTECT_PART) != PROTECT_IN_TIME) {
-        store_edit_end(&w->edit);
-        return true;
-    }
-    if (refreshes) /* or else fields that the new copy does not have would never expire */
-        writing_clear(w);
-    return false;
+    return (struct field_list){rq->argv + 2, (rq->argc - 2) / 2, 2};
 }
 
 /* Sets the pairs from argument 2 on, and returns how many fields are new. *done is false if it has replied
@@ -84,7 +34,7 @@ static int64_t set_pairs(struct exec *x, const struct request *rq, bool *done)
     load_ahead(x, rq, 2, 2);
     if (writing_open_first(x, rq, COLLECTION_HASH, &w) == ACCESS_REFUSED)
         return 0;
-    if ((*done = refuse_if_late(x, rq, &w)))
+    if ((*done = !fill_hash(&w, pairs_of(rq), false)))
         return 0;
     writing_all_or_none(&w, rq, 2);
     for (uint32_t i = 2; i < rq->argc && w.status == STORE_OK; i += 2)
@@ -132,8 +82,14 @@ void cmd_hsetnx(struct exec *x, struct request *rq)
     if (writing_open_first(x, rq, COLLECTION_HASH, &w) == ACCESS_REFUSED)
         return;
     absent = !writing_find(&w, rq->argv[2], NULL);
+    if (absent && !fill_hash(&w, pairs_of(rq), true)) {
+        reply_integer(x, 0);
+        return;
+    }
     if (absent)
         writing_set(&w, rq->argv[2], rq->argv[3]);
+    else
+        fill_hash_declined(&w, pairs_of(rq));
     store_expect_locks(x->local, true);
     status = writing_close(&w);
     store_expect_locks(x->local, x->scripted);
@@ -158,7 +114,8 @@ static bool store_sum(struct exec *x, struct writing *w, struct slice field, str
 
     if (w->timed)
         (void)writing_find_until(w, field, &before, &moment);
-    writing_set_until(w, field, sum, moment);
+    if (w->image != NULL || fill_may_count(x, &w->edit))
+        writing_set_until(w, field, sum, moment);
     status = writing_close(w);
     if (status != STORE_OK)
         reply_collection_refused(x, status);
@@ -226,7 +183,7 @@ void cmd_hincrbyfloat(struct exec *x, struct request *rq)
 
 /* ---- reading ---- */
 
-static void reply_value_in(struct exec *x, const struct reading *r, struct slice field)
+static inline bool reply_value_in(struct exec *x, const struct reading *r, struct slice field)
 {
     struct slice value;
     bool is_found = reading_find(r, field, &value);
@@ -238,16 +195,47 @@ static void reply_value_in(struct exec *x, const struct reading *r, struct slice
         reply_bulk(x, value);
     else
         reply_null(x);
+    return is_found;
+}
+
+/* Returns true for the HMGET with which .NET's distributed cache reads the expiry of an entry. No load
+ * follows its miss: the client only renews the entry, or reads the value with another request. */
+static bool reads_only_expiry(const struct request *rq)
+{
+    return rq->argc == 4 && slice_equals(rq->argv[2], slice_of("absexp")) &&
+           slice_equals(rq->argv[3], slice_of("sldexp"));
+}
+
+static inline __attribute__((always_inline)) void reply_values(struct exec *x, const struct request *rq,
+                                                               bool several)
+{
+    struct key key = exec_key(x, rq, 1);
+    bool may_load = !(several && reads_only_expiry(rq)), has_all = true;
+    enum access_found found;
+    struct reading r;
+
+    load_ahead(x, rq, 2, 1);
+    found = may_load ? reading_fetch(x, &key, rq, true, &r) : reading_open(x, &key, COLLECTION_HASH, &r);
+    if (found == ACCESS_REFUSED)
+        return;
+    if (several)
+        reply_array(x, rq->argc - 2);
+    for (uint32_t i = 2; i < (several ? rq->argc : 3); i++)
+        has_all &= reply_value_in(x, &r, rq->argv[i]);
+    reading_close(&r);
+    if (!has_all && may_load)
+        fill_missed_fields(x, &key, (struct field_list){rq->argv + 2, rq->argc - 2, 1},
+                           found == ACCESS_ABSENT);
 }
 
 void cmd_hget(struct exec *x, struct request *rq)
 {
-    reply_for_members(x, rq, COLLECTION_HASH, false, reply_value_in);
+    reply_values(x, rq, false);
 }
 
 void cmd_hmget(struct exec *x, struct request *rq)
 {
-    reply_for_members(x, rq, COLLECTION_HASH, true, reply_value_in);
+    reply_values(x, rq, true);
 }
 
 static void note_probe(struct exec *x, const struct request *rq)
@@ -310,19 +298,21 @@ static bool reply_some_fields(struct exec *x, void *rest, size_t most)
     return f->count > 0;
 }
 
-static void reply_all(struct exec *x, const struct request *rq, unsigned what)
+static inline __attribute__((always_inline)) void reply_all(struct exec *x, const struct request *rq,
+                                                            unsigned what)
 {
     struct key key = exec_key(x, rq, 1);
     enum access_found found;
     struct fields f;
     struct reading r;
 
-    if (what == (FIELDS | VALUES))
-        found = reading_fetch(x, &key, COLLECTION_HASH, &r);
-    else
-        found = reading_open(x, &key, COLLECTION_HASH, &r);
+    /* HKEYS does not wait, because its client may only want to delete the fields. */
+    found = what & VALUES ? reading_fetch(x, &key, rq, what & FIELDS, &r)
+                          : reading_open(x, &key, COLLECTION_HASH, &r);
     if (found == ACCESS_REFUSED)
         return;
+    if (found == ACCESS_ABSENT)
+        fill_missed_fields(x, &key, (struct field_list){0}, what & VALUES);
     f = (struct fields){.members = reading_members(&r), .count = reading_count(&r), .what = what};
     if (what == (FIELDS | VALUES))
         reply_map(x, f.count);

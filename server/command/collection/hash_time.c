@@ -3,6 +3,7 @@
  * If a client sets an expiry time in the past, the field is removed at once, like a key with EXPIRE. */
 #include "server/command/arguments.h"
 #include "server/command/collection/timed.h"
+#include "server/command/fills/hash_fills.h"
 #include "server/command/handlers.h"
 #include "server/command/string/value_options.h"
 
@@ -46,6 +47,11 @@ static bool read_only_fields(struct exec *x, const struct request *rq, uint32_t 
     if (fields_end(fields) != rq->argc)
         return reply_err(x, "The `numfields` parameter must match the number of arguments");
     return true;
+}
+
+static struct field_list list_of(const struct request *rq, const struct fields *fields)
+{
+    return (struct field_list){rq->argv + fields->first, fields->count, fields->step};
 }
 
 static void reply_same(struct exec *x, const struct fields *fields, int64_t number)
@@ -190,6 +196,7 @@ static void expire_fields(struct exec *x, const struct request *rq, const char *
     size_t mark = out_mark(x->out), pins = x->out->pins_len;
     unsigned set = 0, deleted = 0;
     enum condition condition;
+    enum access_found found;
     struct fields fields;
     struct writing w;
     instant moment;
@@ -202,13 +209,14 @@ static void expire_fields(struct exec *x, const struct request *rq, const char *
     }
     if (!read_expire_words(x, rq, &condition, &fields))
         return;
-    switch (writing_open_first(x, rq, COLLECTION_HASH, &w)) {
-    case ACCESS_REFUSED: return;
-    case ACCESS_ABSENT:
+    if ((found = writing_open_first(x, rq, COLLECTION_HASH, &w)) == ACCESS_REFUSED)
+        return;
+    if (!is_before(x->now, moment))
+        delete_if_rule(x, &w.edit);
+    if (found == ACCESS_ABSENT) {
         writing_close(&w);
         reply_same(x, &fields, NO_FIELD);
         return;
-    case ACCESS_FOUND: break;
     }
     reserve_for(&w, rq, &fields, (double)moment.ms, false);
     reply_array(x, fields.count);
@@ -323,14 +331,16 @@ void cmd_hpexpiretime(struct exec *x, struct request *rq)
 
 /* ---- values and expiry times in one command ---- */
 
-static void reply_found(struct exec *x, const struct writing *w, struct slice field)
+static bool reply_found(struct exec *x, const struct writing *w, struct slice field)
 {
     struct slice value;
+    bool is_found = writing_find(w, field, &value);
 
-    if (writing_find(w, field, &value))
+    if (is_found)
         reply_bulk(x, value);
     else
         reply_null(x);
+    return is_found;
 }
 
 void cmd_hgetdel(struct exec *x, struct request *rq)
@@ -347,6 +357,7 @@ void cmd_hgetdel(struct exec *x, struct request *rq)
         reply_found(x, &w, rq->argv[fields.first + i]);
         writing_remove(&w, rq->argv[fields.first + i]);
     }
+    delete_if_rule(x, &w.edit);
     close_answered(x, &w, mark, pins);
 }
 
@@ -420,6 +431,7 @@ void cmd_hgetex(struct exec *x, struct request *rq)
     size_t mark = out_mark(x->out), pins = x->out->pins_len;
     struct field_options o;
     struct writing w;
+    bool has_all = true;
 
     if (!read_field_options(x, rq, "hgetex", false, &o) ||
         writing_open_first(x, rq, COLLECTION_HASH, &w) == ACCESS_REFUSED)
@@ -429,12 +441,16 @@ void cmd_hgetex(struct exec *x, struct request *rq)
     for (uint32_t i = 0; i < o.fields.count && w.status == STORE_OK; i++) {
         struct slice field = rq->argv[o.fields.first + i];
 
-        reply_found(x, &w, field);
+        has_all &= reply_found(x, &w, field);
         if (names_moment(o.ttl))
             set_time(&w, field, ALWAYS, (double)o.expires.ms);
         else if (o.ttl.option == TTL_PERSIST)
             set_time(&w, field, IF_TIME, HASHED_NEVER);
     }
+    if (moment_of(&o) <= (double)x->now.ms)
+        delete_if_rule(x, &w.edit);
+    else if (!has_all)
+        fill_missed_fields(x, &w.edit.key, list_of(rq, &o.fields), false);
     call_it(x, o.ttl.option == TTL_PERSIST ? "hpersist" : "hexpire");
     close_answered(x, &w, mark, pins);
 }
@@ -468,13 +484,22 @@ void cmd_hsetex(struct exec *x, struct request *rq)
     struct field_options o;
     enum access_found access;
     struct writing w;
-    bool sets;
+    bool sets, is_conditional;
 
     if (!read_field_options(x, rq, "hsetex", true, &o) ||
         (access = writing_open_first(x, rq, COLLECTION_HASH, &w)) == ACCESS_REFUSED)
         return;
     sets = (o.key_when == IF_ANYTHING || (o.key_when == IF_PRESENT) == (access == ACCESS_FOUND)) &&
            all_as_wanted(&w, rq, &o);
+    is_conditional = o.when != IF_ANYTHING || o.key_when != IF_ANYTHING;
+    if (!sets) {
+        fill_hash_declined(&w, list_of(rq, &o.fields));
+    } else if (moment_of(&o) <= (double)x->now.ms) {
+        delete_if_rule(x, &w.edit);
+    } else if (!fill_hash(&w, list_of(rq, &o.fields), is_conditional)) {
+        reply_integer(x, !is_conditional);
+        return;
+    }
     if (sets)
         reserve_for(&w, rq, &o.fields, moment_of(&o), o.ttl.option == TTL_KEEP);
     for (uint32_t i = 0; i < o.fields.count && sets && w.status == STORE_OK; i++)

@@ -8,6 +8,7 @@
 #include "server/collection/sorted.h"
 #include "server/command/collection/access.h"
 #include "server/command/collection/score.h"
+#include "server/command/fills/hash_fills.h"
 #include "server/command/scan/scan_words.h"
 
 struct listing {
@@ -95,6 +96,7 @@ static const char *bare_word(enum collection_kind kind)
 
 void scan_collection(struct exec *x, struct request *rq, enum collection_kind kind)
 {
+    struct key key = exec_key(x, rq, 1);
     struct scan_words words;
     struct reading r;
     struct listing list = {.reading = &r, .words = &words, .kind = kind, .words_out.limit = x->out->limit};
@@ -104,10 +106,14 @@ void scan_collection(struct exec *x, struct request *rq, enum collection_kind ki
         reply_error(x, "ERR invalid cursor");
         return;
     }
-    switch (reading_open_first(x, rq, kind, &r)) {
+    switch (reading_open(x, &key, kind, &r)) {
     case ACCESS_REFUSED: return;
     /* the options are not checked in this case, like in redis */
-    case ACCESS_ABSENT: reply_list(x, 0, &list); return;
+    case ACCESS_ABSENT:
+        if (kind == COLLECTION_HASH)
+            fill_missed_fields(x, &key, (struct field_list){0}, false);
+        reply_list(x, 0, &list);
+        return;
     case ACCESS_FOUND: break;
     }
     if (!read_scan_words(x, rq, 3, false, bare_word(kind), &words)) {

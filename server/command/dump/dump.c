@@ -8,6 +8,7 @@
 #include "server/command/dump/payload.h"
 #include "server/command/dump/rdb.h"
 #include "server/command/dump/stream_payload.h"
+#include "server/command/fills/fills.h"
 #include "server/command/handlers.h"
 #include "server/command/value.h"
 #include "server/core/state.h"
@@ -413,9 +414,9 @@ static void store(struct restore *r)
     store_edit_begin(r->x->store, r->x->local, &r->key, r->x->now, &edit);
     busy = !r->replaces && edit_exists(&edit);
     if (!busy && r->value.head.data == NULL)
-        store_edit_drop(&edit);
+        (void)delete_key(r->x, &edit, DELETE_HARD);
     else if (!busy)
-        status = store_edit_put(&edit, &r->value);
+        status = fill_string(r->x, &edit, &r->value, FILL_IF_RULE);
     store_edit_end(&edit);
     if (busy)
         reply_error(r->x, "BUSYKEY Target key name already exists.");

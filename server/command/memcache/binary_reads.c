@@ -1,5 +1,6 @@
 /* binary_reads.c - the opcodes get, touch and gat of memcached's binary protocol. */
 #include "server/base/racy.h"
+#include "server/command/fills/fills.h"
 #include "server/core/state.h"
 #include "server/command/memcache/binary_verbs.h"
 #include "server/command/memcache/memcache.h"
@@ -145,6 +146,7 @@ void bin_touch(struct exec *x, struct request *rq, const struct binary_header *h
     refused = found && refresh_expire(x, &edit, expires) != STORE_OK;
     if (found && edit.found)
         store_edit_touch(&edit);
+    delete_if_past(x, &edit, expires);
     store_edit_end(&edit);
     counter_add(x->counters, mc_cmd_touch, 1);
     counter_add(x->counters, mc_touch_hits, found);

@@ -1,6 +1,6 @@
 /* binary_writes.c - the opcodes of memcached's binary protocol that store, delete and count. */
 #include "server/base/check.h"
-#include "server/command/delete_guard.h"
+#include "server/command/fills/fills.h"
 #include "server/core/state.h"
 #include "server/command/memcache/binary_verbs.h"
 #include "server/command/memcache/memcache.h"
@@ -116,10 +116,8 @@ void bin_delete(struct exec *x, struct request *rq, const struct binary_header *
     stays = delete_spares(x, &edit);
     found = !stays && (memcache_finds(&edit) || memcache_finds_typed(&edit));
     other = found && h->cas != 0 && h->cas != edit.cas;
-    if (!other && !stays)
-        protect_drop(x, &edit);
     if (!other)
-        protect_deleted(x, &edit, false);
+        (void)delete_key(x, &edit, stays ? DELETE_KEEPS_ITEM : DELETE_BY_RULE);
     store_edit_end(&edit);
     counter_add(x->counters, mc_delete_hits, found && !other);
     counter_add(x->counters, mc_delete_misses, !found);
@@ -150,7 +148,7 @@ static enum binary_status make_counter(struct exec *x, struct store_edit *edit, 
         .wants_cas = !sum->quiet,
     };
 
-    if (store_edit_put(edit, &value) != STORE_OK) {
+    if (fill_may_count(x, edit) && store_edit_put(edit, &value) != STORE_OK) {
         counter_add(x->counters, oom_refused, 1);
         return BINARY_NO_MEMORY;
     }

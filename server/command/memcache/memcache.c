@@ -9,7 +9,7 @@
 #include "server/base/check.h"
 #include "server/core/state.h"
 #include "server/command/databases.h"
-#include "server/command/delete_guard.h"
+#include "server/command/fills/fills.h"
 #include "server/command/memcache/memcache_edit.h"
 #include "server/herd/protect.h"
 #include "server/origin/old_values.h"
@@ -216,7 +216,7 @@ void mc_delete(struct exec *x, struct request *rq)
 {
     struct store_edit edit;
     struct key key;
-    bool found = false;
+    bool found;
 
     if (!delete_line_ok(rq)) {
         reply_line(x, "CLIENT_ERROR bad command line format.  Usage: delete <key> [noreply]");
@@ -228,12 +228,8 @@ void mc_delete(struct exec *x, struct request *rq)
     }
     key = exec_key(x, rq, 1);
     store_edit_begin(x->store, x->local, &key, x->now, &edit);
-    if (!delete_spares(x, &edit)) {
-        found = memcache_finds(&edit) || memcache_finds_typed(&edit);
-        /* Also drops an item that the client does not see, so that its fill is refused. */
-        protect_drop(x, &edit);
-    }
-    protect_deleted(x, &edit, false);
+    found = memcache_finds(&edit) || memcache_finds_typed(&edit);
+    found &= delete_key(x, &edit, DELETE_BY_RULE);
     store_edit_end(&edit);
     counter_add(x->counters, mc_delete_hits, found);
     counter_add(x->counters, mc_delete_misses, !found);

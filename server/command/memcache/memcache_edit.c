@@ -9,6 +9,7 @@
 #include "protocol/memcache_text.h"
 #include "server/base/check.h"
 #include "server/base/racy.h"
+#include "server/command/fills/fills.h"
 #include "server/herd/refresh.h"
 #include "server/store/removal_log.h"
 
@@ -121,7 +122,7 @@ static enum memcache_outcome put_beside(struct store_edit *edit, const struct me
     };
 
     if (!memcache_finds(edit))
-        return put->make_missing && !memcache_finds_typed(edit) ? put_whole(edit, put) : PUT_NOT_STORED;
+        return PUT_NOT_STORED;
     if (put->has_cas && put->cas != 0 && put->cas != edit->cas)
         return PUT_EXISTS;
     if (!before && may_write_behind(edit, put))
@@ -216,16 +217,18 @@ static bool is_fenced_off(const struct exec *x, struct store_edit *edit, const s
     return true;
 }
 
-static bool is_whole(const struct memcache_put *put)
+static enum memcache_outcome fill(struct exec *x, struct store_edit *edit, struct store_value *value,
+                                  enum fill_how how)
 {
-    return put->how == HOW_SET || put->how == HOW_ADD || put->how == HOW_REPLACE;
+    enum store_status status = fill_string(x, edit, value, how);
+
+    return status == STORE_LATE ? PUT_NOT_STORED : outcome_of(status);
 }
 
 static enum memcache_outcome put_as_told(struct exec *x, struct store_edit *edit,
                                          const struct memcache_put *put)
 {
     struct store_value whole = whole_value(put);
-    enum protect_late late;
 
     if (is_fenced_off(x, edit, put))
         return PUT_NOT_STORED;
@@ -234,15 +237,17 @@ static enum memcache_outcome put_as_told(struct exec *x, struct store_edit *edit
         protect_came(x, edit, &whole);
         return PUT_NOT_STORED;
     }
-    late = is_whole(put) ? protect_is_late(x, edit, &whole, put->how != HOW_ADD) : PROTECT_IN_TIME;
-    if (late != PROTECT_IN_TIME)
-        return late == PROTECT_LATE_UNSAID && put->how == HOW_SET ? PUT_STORED : PUT_NOT_STORED;
     switch (put->how) {
-    case HOW_SET:
-    case HOW_ADD: return outcome_of(store_edit_put(edit, &whole));
-    case HOW_REPLACE: return memcache_finds(edit) ? outcome_of(store_edit_put(edit, &whole)) : PUT_NOT_STORED;
+    case HOW_SET: return fill(x, edit, &whole, FILL_PLAIN);
+    case HOW_ADD: return fill(x, edit, &whole, FILL_CONDITIONAL);
+    case HOW_REPLACE: return memcache_finds(edit) ? fill(x, edit, &whole, FILL_CONDITIONAL) : PUT_NOT_STORED;
     case HOW_APPEND:
-    case HOW_PREPEND: return put_beside(edit, put);
+    case HOW_PREPEND:
+        if (!fill_may_extend(x, edit))
+            return put->make_missing ? PUT_STORED : PUT_NOT_STORED;
+        if (put->make_missing && !memcache_finds(edit) && !memcache_finds_typed(edit))
+            return fill(x, edit, &whole, FILL_IF_RULE);
+        return put_beside(edit, put);
     case HOW_CAS: return put_if_current(x, edit, put);
     }
     CHECK_UNREACHABLE();
@@ -327,6 +332,7 @@ struct memcache_touched memcache_touch(struct exec *x, const struct key *key, in
     touched.refused = touched.found && refresh_expire(x, &edit, expires) != STORE_OK;
     if (touched.found && edit.found)
         store_edit_touch(&edit);
+    delete_if_past(x, &edit, expires);
     store_edit_end(&edit);
     counter_add(x->counters, mc_cmd_touch, 1);
     counter_add(x->counters, mc_touch_hits, touched.found);

@@ -1,10 +1,9 @@
 /* meta_delete.c - md, the delete command of memcached's meta protocol.
  *
  * It removes an item, marks it as stale or empties it. */
-#include "server/command/delete_guard.h"
+#include "server/command/fills/fills.h"
 #include "server/command/memcache/memcache_edit.h"
 #include "server/command/memcache/meta_line.h"
-#include "server/herd/protect.h"
 
 /* Emptying an item or marking it as stale may need memory. If there is none, the item is removed. This also
  * invalidates the item, and only costs one more miss. */
@@ -48,7 +47,7 @@ static void mark_stale(const struct exec *x, const struct meta_request *meta, st
         store_edit_touch(edit);
 }
 
-static void delete_item(struct exec *x, const struct meta_request *meta, struct store_edit *edit)
+static enum delete_how delete_item(struct exec *x, const struct meta_request *meta, struct store_edit *edit)
 {
     if (meta->empty_value)
         empty_item(x, meta, edit);
@@ -56,20 +55,16 @@ static void delete_item(struct exec *x, const struct meta_request *meta, struct 
         counter_add(x->counters, mc_delete_hits, 1);
     else if (edit->found)
         mark_stale(x, meta, edit);
-    if (!meta->invalidate && !meta->empty_value)
-        protect_drop(x, edit);
+    return meta->invalidate || meta->empty_value ? DELETE_KEEPS_ITEM : DELETE_BY_RULE;
 }
 
 /* Called if memcached clients see no item. A client may still be loading a value for this key. This value is
  * now out of date, so its fill must be refused. */
-static void void_fill(struct exec *x, const struct meta_request *meta, struct store_edit *edit)
+static enum delete_how void_fill(const struct meta_request *meta, struct store_edit *edit)
 {
-    if (meta->has_cas)
-        return;
-    if (meta->invalidate)
+    if (!meta->has_cas && meta->invalidate)
         lease_invalidate(edit, 0);
-    else
-        protect_drop(x, edit);
+    return meta->has_cas || meta->invalidate ? DELETE_KEEPS_ITEM : DELETE_BY_RULE;
 }
 
 void mc_md(struct exec *x, struct request *rq)
@@ -77,6 +72,7 @@ void mc_md(struct exec *x, struct request *rq)
     uint8_t key_room[META_KEY_ROOM];
     struct meta_request meta;
     struct store_edit edit;
+    enum delete_how how = DELETE_KEEPS_ITEM;
     const char *code = "HD";
     struct key key;
 
@@ -89,17 +85,17 @@ void mc_md(struct exec *x, struct request *rq)
     } else if (memcache_finds_typed(&edit) && !meta.has_cas) {
         counter_add(x->counters, mc_delete_hits, 1);
         /* a filter or collection could not be used any more if it was marked as stale or emptied */
-        store_edit_drop(&edit);
+        how = DELETE_HARD;
     } else if (!memcache_finds(&edit)) {
         code = "NF";
-        void_fill(x, &meta, &edit);
+        how = void_fill(&meta, &edit);
     } else if (meta.has_cas && (edit.cas == 0 || edit.cas != meta.cas)) {
         code = "EX";
     } else {
-        delete_item(x, &meta, &edit);
+        how = delete_item(x, &meta, &edit);
     }
     if (code[0] != 'E')
-        protect_deleted(x, &edit, false);
+        (void)delete_key(x, &edit, how);
     store_edit_end(&edit);
     counter_add(x->counters, mc_delete_misses, code[0] != 'H');
     if (code[0] != 'H' || !meta.quiet)

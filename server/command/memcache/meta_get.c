@@ -3,6 +3,7 @@
  * A request that only reads is answered from a peek. A request that changes something first edits the item,
  * and then peeks at the value: this concerns T, N, leases, and the first cas number of an item. So a large
  * value is never copied, whatever else the client asked for. */
+#include "server/command/fills/fills.h"
 #include "server/command/memcache/memcache_edit.h"
 #include "server/command/memcache/meta_line.h"
 #include "server/command/memcache/meta_win.h"
@@ -109,7 +110,7 @@ static void expire_now(struct exec *x, const struct key *key)
     struct store_edit edit;
 
     store_edit_begin(x->store, x->local, key, x->now, &edit);
-    store_edit_drop(&edit);
+    (void)delete_key(x, &edit, DELETE_HARD);
     store_edit_end(&edit);
 }
 

@@ -1,5 +1,6 @@
 /* meta_sum.c - ma, the arithmetic command of memcached's meta protocol. */
 #include "server/base/check.h"
+#include "server/command/fills/fills.h"
 #include "server/command/memcache/memcache_edit.h"
 #include "server/command/memcache/meta_line.h"
 #include "server/origin/old_values.h"
@@ -24,7 +25,7 @@ static void make_number(struct exec *x, const struct meta_request *meta, struct 
     };
 
     result->number = meta->initial;
-    result->made = store_edit_put(edit, &value) == STORE_OK;
+    result->made = !fill_may_count(x, edit) || store_edit_put(edit, &value) == STORE_OK;
     result->status = result->made ? MA_DONE : MA_NO_MEMORY;
 }
 

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "server/base/bits.h"
+#include "server/command/fills/fills.h"
 #include "server/command/handlers.h"
 
 enum field_verb { FIELD_GET, FIELD_SET, FIELD_INCRBY };
@@ -267,7 +268,7 @@ static enum store_status edit_large(const struct fields *all, struct store_edit 
     return status == STORE_OK ? do_fields(all, &w) : status;
 }
 
-static enum store_status edit_small(const struct fields *all, struct store_edit *edit)
+static enum store_status edit_small(const struct fields *all, struct store_edit *edit, bool stores)
 {
     struct slice value = edit_value(edit);
     size_t len = all->write_end > value.len ? all->write_end : value.len;
@@ -287,7 +288,7 @@ static enum store_status edit_small(const struct fields *all, struct store_edit 
         memcpy(w.copy, value.data + w.from, there);
     memset(w.copy + there, 0, w.len - there);
     status = do_fields(all, &w);
-    if (status == STORE_OK && (w.changed || len > value.len))
+    if (status == STORE_OK && stores && (w.changed || len > value.len))
         status = store_edit_write(edit, w.from, (struct slice){w.copy, w.len});
     if (w.copy != few)
         free(w.copy);
@@ -299,13 +300,15 @@ static void edit_fields(struct exec *x, const struct key *key, const struct fiel
     enum store_status status;
     struct store_edit edit;
     size_t len;
+    bool stores;
 
     store_edit_begin(x->store, x->local, key, x->now, &edit);
     if (refuse_typed(x, &edit))
         return;
     len = edit_value(&edit).len;
     len = all->write_end > len ? all->write_end : len;
-    status = len > STORE_WRITES_TOGETHER ? edit_large(all, &edit) : edit_small(all, &edit);
+    stores = fill_may_count(x, &edit);
+    status = stores && len > STORE_WRITES_TOGETHER ? edit_large(all, &edit) : edit_small(all, &edit, stores);
     store_edit_end(&edit);
     if (status != STORE_OK) {
         out_rollback(x->out, all->reply_start);

@@ -5,6 +5,7 @@
 #include "server/base/bits.h"
 #include "server/base/check.h"
 #include "server/base/racy.h"
+#include "server/command/fills/fills.h"
 #include "server/command/handlers.h"
 #include "server/origin/old_values.h"
 
@@ -74,7 +75,7 @@ void cmd_setbit(struct exec *x, struct request *rq)
     enum store_status status;
     struct store_edit edit;
     uint64_t number;
-    bool before;
+    bool before = false;
 
     if (!read_bit_number(x, rq->argv[2], 0, &number))
         return;
@@ -85,7 +86,7 @@ void cmd_setbit(struct exec *x, struct request *rq)
     exec_edit(x, rq, 1, &edit);
     if (old_value_is_gone(x, &edit) || refuse_typed(x, &edit))
         return;
-    status = set_bit(&edit, number, word.data[0] == '1', &before);
+    status = fill_may_count(x, &edit) ? set_bit(&edit, number, word.data[0] == '1', &before) : STORE_OK;
     store_edit_end(&edit);
     reply_stored_count(x, status, before);
 }

@@ -1,7 +1,7 @@
 /* compare.c - DIGEST and DELEX: compare values by their digest, and remove a key if its value matches.
  *
  * With the digest, a client can compare a long value without sending it. */
-#include "server/command/delete_guard.h"
+#include "server/command/fills/fills.h"
 #include "server/command/handlers.h"
 #include "server/command/string/value_options.h"
 #include "server/command/value.h"
@@ -26,7 +26,7 @@ static void remove_if(struct exec *x, const struct request *rq, enum value_condi
                       struct slice expected)
 {
     struct store_edit edit;
-    bool stays, removes;
+    bool exists, removes = false;
 
     exec_edit(x, rq, 1, &edit);
     if (condition != IF_ANYTHING && edit_is_typed(&edit)) {
@@ -37,12 +37,10 @@ static void remove_if(struct exec *x, const struct request *rq, enum value_condi
             reply_error(x, "ERR Key should be of string type if conditions are specified");
         return;
     }
-    stays = delete_spares(x, &edit);
-    removes = !stays && edit_exists(&edit) && condition_holds(condition, expected, &edit);
-    if (removes ||
-        (!stays && (condition == IF_ANYTHING || (!edit_exists(&edit) && delete_is_hint(delete_guard_of(x))))))
-        /* Also drops an item that the client does not see, so that its fill is refused. */
-        store_edit_drop(&edit);
+    exists = edit_exists(&edit);
+    /* If the key is missing, the value that a client is loading may meet the condition. */
+    if (!exists || condition_holds(condition, expected, &edit))
+        removes = delete_key(x, &edit, DELETE_HARD) && exists;
     store_edit_end(&edit);
     reply_integer(x, removes);
 }

@@ -1,6 +1,7 @@
 /* float.c - INCRBYFLOAT, and the functions that read and write numbers with a fraction. */
 #include "server/command/string/float.h"
 
+#include "server/command/fills/fills.h"
 #include "server/command/handlers.h"
 #include "server/command/value.h"
 #include "server/origin/old_values.h"
@@ -77,7 +78,7 @@ void cmd_incrbyfloat(struct exec *x, struct request *rq)
         store_edit_end(&edit);
         return;
     }
-    status = store_edit_replace(&edit, sum, ITEM_LIVE);
+    status = fill_may_count(x, &edit) ? store_edit_replace(&edit, sum, ITEM_LIVE) : STORE_OK;
     store_edit_end(&edit);
     if (status == STORE_OK)
         reply_bulk(x, sum);

@@ -3,6 +3,7 @@
  * The value is a string, and filter/hyperloglog.h describes its bytes. */
 #include "server/filter/hyperloglog.h"
 
+#include "server/command/fills/fills.h"
 #include "server/command/handlers.h"
 #include "server/command/value.h"
 
@@ -73,7 +74,7 @@ void cmd_pfadd(struct exec *x, struct request *rq)
         case HLL_CHANGED: changed = true;
         }
     }
-    if (changed && !damaged)
+    if (changed && !damaged && fill_may_count(x, &edit))
         status = put_back(&edit, bytes, len);
     store_edit_end(&edit);
     if (damaged)

@@ -7,6 +7,7 @@
 #include <math.h>
 #include <stdio.h>
 
+#include "server/command/fills/fills.h"
 #include "server/command/handlers.h"
 #include "server/command/string/float.h"
 #include "server/command/string/value_options.h"
@@ -229,7 +230,7 @@ void cmd_increx(struct exec *x, struct request *rq)
         return;
     old = edit_shows(&edit) ? store_edit_value(&edit) : (struct slice){NULL, 0};
     wrong = inc.by_float ? add_float(&inc, old, &sum) : add_integer(&inc, old, &sum);
-    if (wrong == NULL && !sum.stays)
+    if (wrong == NULL && !sum.stays && fill_may_count(x, &edit))
         status = store(&edit, &inc, (struct slice){(uint8_t *)sum.value, sum.value_len});
     store_edit_end(&edit);
     if (wrong != NULL) {

@@ -1,4 +1,5 @@
 /* range.c - GETRANGE, SUBSTR, SETRANGE and APPEND: read and write parts of a value. */
+#include "server/command/fills/fills.h"
 #include "server/command/handlers.h"
 #include "server/command/value.h"
 #include "server/origin/old_values.h"
@@ -84,6 +85,19 @@ void cmd_getrange(struct exec *x, struct request *rq)
 
 /* ---- writing ---- */
 
+/* Bytes at the beginning of a missing key may be a whole value that the client has loaded. */
+static enum store_status write_at(struct exec *x, struct store_edit *edit, size_t offset, struct slice bytes)
+{
+    /* a new value may keep the buffer into which it was received */
+    struct store_value item = {.head = bytes, .backing = x->backing};
+
+    if (!fill_may_extend(x, edit))
+        return STORE_OK;
+    if (offset == 0 && !edit_shows(edit))
+        return fill_string(x, edit, &item, FILL_IF_RULE);
+    return store_edit_write(edit, offset, bytes);
+}
+
 void cmd_setrange(struct exec *x, struct request *rq)
 {
     struct slice bytes = rq->argv[3];
@@ -105,20 +119,13 @@ void cmd_setrange(struct exec *x, struct request *rq)
     exec_edit(x, rq, 1, &edit);
     if (old_value_is_gone(x, &edit) || refuse_typed(x, &edit))
         return;
-    if (bytes.len > 0) /* an empty string changes nothing, not even the length */
-        status = store_edit_write(&edit, (size_t)offset, bytes);
     len = edit_value(&edit).len;
+    if (bytes.len > 0) { /* an empty string changes nothing, not even the length */
+        status = write_at(x, &edit, (size_t)offset, bytes);
+        len = len > (size_t)offset + bytes.len ? len : (size_t)offset + bytes.len;
+    }
     store_edit_end(&edit);
     reply_stored_count(x, status, (int64_t)len);
-}
-
-static enum store_status append(struct store_edit *edit, struct slice bytes, struct blob *backing)
-{
-    struct store_value item = {.head = bytes, .backing = backing};
-
-    if (edit_shows(edit))
-        return store_edit_write(edit, store_edit_value(edit).len, bytes);
-    return store_edit_put(edit, &item); /* a new value may keep the buffer into which it was received */
 }
 
 void cmd_append(struct exec *x, struct request *rq)
@@ -134,8 +141,8 @@ void cmd_append(struct exec *x, struct request *rq)
         store_edit_end(&edit);
         return;
     }
-    status = append(&edit, rq->argv[2], x->backing);
     len = edit_value(&edit).len;
+    status = write_at(x, &edit, len, rq->argv[2]);
     store_edit_end(&edit);
-    reply_stored_count(x, status, (int64_t)len);
+    reply_stored_count(x, status, (int64_t)(len + rq->argv[2].len));
 }

@@ -11,7 +11,7 @@
 #include "server/core/hooks.h"
 #include "server/command/admission/admission.h"
 #include "server/command/arguments.h"
-#include "server/command/delete_guard.h"
+#include "server/command/fills/fills.h"
 #include "server/command/run.h"
 #include "server/command/handlers.h"
 #include "server/command/pieces.h"
@@ -92,25 +92,15 @@ void cmd_strlen(struct exec *x, struct request *rq)
 
 /* ---- writing ---- */
 
-/* Returns what a client is told whose value came too late, see protect_is_late(). */
-static enum store_status late_status(enum protect_late late)
-{
-    return late == PROTECT_LATE_UNSAID ? STORE_OK : STORE_LATE;
-}
-
 /* Stores a value without a condition. This is all that a SET without options does. */
 static enum store_status set_value(struct exec *x, const struct key *key, struct slice value, instant expires)
 {
     struct store_value item = {.head = value, .expires = expires, .sets_expiry = true, .backing = x->backing};
     struct store_edit edit;
     enum store_status status;
-    enum protect_late late;
 
     store_edit_begin(x->store, x->local, key, x->now, &edit);
-    late = protect_is_late(x, &edit, &item, true);
-    status = late == PROTECT_IN_TIME ? store_edit_put(&edit, &item) : late_status(late);
-    if (status == STORE_TOO_BIG || status == STORE_NO_SPACE)
-        protect_refused(x, &edit.key);
+    status = fill_string(x, &edit, &item, FILL_PLAIN);
     store_edit_end(&edit);
     return status;
 }
@@ -150,15 +140,7 @@ static void set_carefully(struct exec *x, const struct key *key, struct slice va
     if (holds) {
         if (options->ttl.option == TTL_KEEP && edit_exists(&edit))
             item.expires = edit.expires;
-        bool is_plain = options->when == IF_ANYTHING;
-        enum protect_late late = protect_is_late(x, &edit, &item, is_plain);
-
-        if (late == PROTECT_IN_TIME)
-            status = store_edit_put(&edit, &item);
-        else
-            status = is_plain ? late_status(late) : STORE_LATE;
-        if (status == STORE_TOO_BIG || status == STORE_NO_SPACE)
-            protect_refused(x, &edit.key);
+        status = fill_string(x, &edit, &item, options->when == IF_ANYTHING ? FILL_PLAIN : FILL_CONDITIONAL);
     } else if (options->when == IF_ABSENT) {
         protect_came(x, &edit, &item);
     }
@@ -223,10 +205,10 @@ void cmd_setnx(struct exec *x, struct request *rq)
         return;
     if (edit_exists(&edit) && !refresh_runs(x, &edit))
         protect_came(x, &edit, &item);
-    else if ((stored = protect_is_late(x, &edit, &item, false) == PROTECT_IN_TIME))
-        status = store_edit_put(&edit, &item);
+    else
+        stored = (status = fill_string(x, &edit, &item, FILL_CONDITIONAL)) == STORE_OK;
     store_edit_end(&edit);
-    reply_stored_count(x, status, stored);
+    reply_stored_count(x, status == STORE_LATE ? STORE_OK : status, stored);
 }
 
 static void set_for_a_time(struct exec *x, struct request *rq, const char *command, enum ttl_option unit)
@@ -315,7 +297,7 @@ void cmd_getdel(struct exec *x, struct request *rq)
 
     exec_edit(x, rq, 1, &edit);
     if (delete_spares(x, &edit)) {
-        protect_deleted(x, &edit, false);
+        (void)delete_key(x, &edit, DELETE_KEEPS_ITEM);
         store_edit_end(&edit);
         reply_null(x);
         return;
@@ -328,9 +310,7 @@ void cmd_getdel(struct exec *x, struct request *rq)
     } else {
         reply_null(x);
     }
-    /* Also drops an item that the client does not see, so that its fill is refused. */
-    store_edit_drop(&edit);
-    protect_deleted(x, &edit, false);
+    (void)delete_key(x, &edit, DELETE_HARD);
     store_edit_end(&edit);
 }
 
@@ -354,6 +334,7 @@ static void get_and_expire(struct exec *x, struct store_edit *edit, const struct
     if (expires.ms != 0 || edit->expires.ms != 0) { /* otherwise nothing changes, so there must be no event */
         status = refresh_expire(x, edit, expires);
         store_edit_renew_cas(edit);
+        delete_if_past(x, edit, expires);
     }
     if (status != STORE_OK) {
         out_cut(x->out, mark, pins);
@@ -395,7 +376,7 @@ void cmd_getex(struct exec *x, struct request *rq)
 
 static void add_to_number(struct exec *x, struct request *rq, int64_t amount)
 {
-    enum store_status status;
+    enum store_status status = STORE_OK;
     struct store_edit edit;
     int64_t number = 0;
     uint8_t text[20];
@@ -413,7 +394,8 @@ static void add_to_number(struct exec *x, struct request *rq, int64_t amount)
         reply_error(x, "ERR increment or decrement would overflow");
         return;
     }
-    status = store_edit_replace(&edit, (struct slice){text, i64_to_text(text, number)}, ITEM_LIVE);
+    if (fill_may_count(x, &edit))
+        status = store_edit_replace(&edit, (struct slice){text, i64_to_text(text, number)}, ITEM_LIVE);
     store_edit_end(&edit);
     reply_stored_count(x, status, number);
 }

@@ -578,14 +578,6 @@ void fetching_reload(struct fetching *f, const struct fetching_by *by)
         r->stale.took_ms = (uint32_t)by->slowest.ms;
 }
 
-bool fetching_is_only_reloaded(struct fetching *f, uint64_t key)
-{
-    LOCKED(&set_of(f, key)->lock);
-    const struct row *r = row_of(f, key);
-
-    return r != NULL && r->answered && r->refreshes && row_fetches(r) == 1;
-}
-
 /* The fence goes on counting a miss that its client has got, because the value may take another connection.
  */
 static bool leave(struct fetching *f, uint64_t key, uint64_t client, bool disconnects, bool has_miss)
@@ -870,14 +862,16 @@ instant fetching_forgets_copies_until(const struct fetching *f)
 void fetching_each_name(struct fetching *f, instant now, fetching_visitor *visit, void *arg)
 {
     for (unsigned set = 0; set < FETCHING_SETS; set++) {
-        if (atomic_load_explicit(&f->tags[set], memory_order_relaxed) == 0)
-            continue;
         LOCKED(&set_of(f, set)->lock);
         for (unsigned way = 0; way < FETCHING_WAYS; way++) {
             const struct name *name = &f->rows->names[set][way];
             const struct row *r = &set_of(f, set)->rows[way];
 
-            if (tag_at(f, set, way) == 0 || !is_before(now, forgotten_deadline(f->forgotten, r->last_miss)))
+            /* A free row keeps its name until it is used again. */
+            if (tag_at(f, set, way) != 0
+                    ? !is_before(now, forgotten_deadline(f->forgotten, r->last_miss))
+                    : !name->is_known ||
+                          !recent_keys_has(&f->stale_fills, r->key, now, (span){f->forgotten->longest_ms}))
                 continue;
             if (name->is_known)
                 visit(arg, name->db, (struct slice){name->bytes, name->len});

@@ -53,6 +53,7 @@ struct fetching {
         _Atomic uint64_t last, others; /* time << 8 | tag of the last change, and the last with another tag */
     } changed[FETCHING_CHANGES];
     struct recent_keys deleted;
+    struct recent_keys stale_fills; /* more commands of such a fill may follow; command/fills/open_fills.h */
 };
 
 /* Returns NULL if memory is short. */
@@ -168,8 +169,6 @@ bool fetching_missed_first(struct fetching *fetching, const struct fetching_by *
 
 /* Adds a fetch to a load whose first value has come (reload.h). No reader waits for it. */
 void fetching_reload(struct fetching *fetching, const struct fetching_by *by);
-/* Returns true if such a fetch is the only one, and nothing has overtaken it. */
-bool fetching_is_only_reloaded(struct fetching *fetching, uint64_t key);
 
 /* Call this if no reader should wait for the client's value. If it `has_miss`, this may still come. */
 void fetching_left(struct fetching *fetching, uint64_t key, uint64_t client, bool has_miss);

@@ -48,6 +48,14 @@ static inline bool recent_keys_has(struct recent_keys *recent, uint64_t key, ins
            ((word - earliest) & RECENT_TIME_MASK) < RECENT_TIME_MASK / 2;
 }
 
+/* Returns how long ago the key was noted. Call it only after recent_keys_has(). */
+static inline uint32_t recent_keys_age_ms(struct recent_keys *recent, uint64_t key, instant now)
+{
+    int32_t ms = (int32_t)((uint64_t)now.ms - *recent_keys_word(recent, key));
+
+    return ms > 0 ? (uint32_t)ms : 0;
+}
+
 static inline void recent_keys_remove(struct recent_keys *recent, uint64_t key)
 {
     _Atomic uint64_t *word = recent_keys_word(recent, key);

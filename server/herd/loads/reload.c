@@ -5,18 +5,6 @@
 #include "server/herd/places.h"
 #include "server/herd/refresh.h"
 
-enum {
-    /* So long the further fields of a hash may take. In a pool, only the time tells them from a write. */
-    REST_MS = 250,
-    REST_POOLED_MS = 20,
-};
-
-/* Stands for the key together with the client that stores it. */
-static uint64_t filler_of(const struct exec *x, const struct key *key, const struct known *k)
-{
-    return key->hash ^ (k->fill_profile.pooled ? 1 : places_owner(x)) * 0x9e3779b97f4a7c15u;
-}
-
 void reload_note_waiter(struct exec *x, const struct known *k)
 {
     struct session *s = x->session;
@@ -36,11 +24,8 @@ bool reload_choose(struct exec *x, const struct key *key, const struct known *k,
         return false;
     if ((k->rule != NULL || v->spare > 0) && !reload_was_sent(x))
         recent_keys_note(&h->filled, key->hash, by->now);
-    if (by->waiting == 0 || !waiters_choose_last(h->waiters, key->hash, key->db,
-                                                 v->last_miss.ms + v->sample.took.ms / HERD_BURST_PART + 1))
-        return false;
-    recent_keys_note(&h->filled, filler_of(x, key, k), by->now);
-    return true;
+    return by->waiting > 0 && waiters_choose_last(h->waiters, key->hash, key->db,
+                                                  v->last_miss.ms + v->sample.took.ms / HERD_BURST_PART + 1);
 }
 
 bool reload_was_sent(const struct exec *x)
@@ -70,14 +55,4 @@ bool reload_send_slow(struct exec *x, const struct key *key)
     x->reloader = places_owner(x);
     counter_add(x->counters, herd_reloads, 1);
     return true;
-}
-
-bool reload_is_rest_of_fill(struct exec *x, const struct key *key)
-{
-    struct herd *h = x->server->herd;
-    struct known k;
-
-    return fetching_is_only_reloaded(h->fetching, key->hash) && known_find(x, key, &k) &&
-           recent_keys_has(&h->filled, filler_of(x, key, &k), x->steady,
-                           (span){k.fill_profile.pooled ? REST_POOLED_MS : REST_MS});
 }

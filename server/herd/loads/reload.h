@@ -33,9 +33,4 @@ static inline bool reload_send(struct exec *x, const struct key *key)
 /* Returns true if this request or its pipeline has got such a miss. */
 bool reload_was_sent(const struct exec *x);
 
-/* Call this for an HSET that only adds fields. Returns true if they belong to the first value of a key that
- * is being reloaded. If they counted as a change, the reload's first HSET would delete the hash, and its
- * other fields would remain alone. */
-bool reload_is_rest_of_fill(struct exec *x, const struct key *key);
-
 #endif

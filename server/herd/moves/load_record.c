@@ -151,7 +151,8 @@ static void entry_fields(struct codec *c, struct load_entry *e)
         e->forgotten.drops = drops(c, e->forgotten.drops);
         e->forgotten.is_deleted = u8(c, e->forgotten.is_deleted);
         break;
-    case LOAD_DELETE: e->deleted_ms_ago = u32(c, e->deleted_ms_ago); break;
+    case LOAD_STALE_FILL:
+    case LOAD_DELETE: e->ms_ago = u32(c, e->ms_ago); break;
     case LOAD_UNKNOWN: e->unknown_until = time_at(c, e->unknown_until); break;
     default: c->failed = true;
     }

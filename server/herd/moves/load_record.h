@@ -10,7 +10,7 @@
 #include "server/herd/misses.h"
 
 enum { LOAD_ENTRY_MAX = 256 }; /* bytes */
-enum load_entry_kind { LOAD_ROW, LOAD_MISS, LOAD_FORGOTTEN, LOAD_DELETE, LOAD_UNKNOWN };
+enum load_entry_kind { LOAD_ROW, LOAD_MISS, LOAD_FORGOTTEN, LOAD_DELETE, LOAD_UNKNOWN, LOAD_STALE_FILL };
 
 struct load_entry {
     enum load_entry_kind kind;
@@ -22,8 +22,8 @@ struct load_entry {
             uint8_t marks;     /* of its connection; see pools.h */
         };
         struct forgotten_load forgotten;
-        uint32_t deleted_ms_ago; /* for max-age */
-        instant unknown_until;   /* other keys of the donor may have loads that it cannot name */
+        uint32_t ms_ago;       /* the delete for max-age, or the stale fill */
+        instant unknown_until; /* other keys of the donor may have loads that it cannot name */
     };
 };
 

@@ -143,7 +143,7 @@ static void give_delete(const struct moving_key *m)
 
     if (limits != NULL &&
         followed_was_deleted(limits, key->db, key_slice(key), key->hash, clock_items(), &ago))
-        put(m, &(struct load_entry){.kind = LOAD_DELETE, .deleted_ms_ago = (uint32_t)ago.ms});
+        put(m, &(struct load_entry){.kind = LOAD_DELETE, .ms_ago = (uint32_t)ago.ms});
 }
 
 /* Gives the row one fetch for each open miss. The first one stands for all that are not listed. */
@@ -209,6 +209,16 @@ static void give_unknown(const struct moving_key *m)
         put(m, &(struct load_entry){.kind = LOAD_UNKNOWN, .unknown_until = until});
 }
 
+/* 0.4.0 ignores the rest of the record from this entry on, and counts the key as forgotten. */
+static void give_stale_fill(const struct moving_key *m)
+{
+    struct recent_keys *fills = &m->fetching->stale_fills;
+
+    if (recent_keys_has(fills, m->key->hash, m->moment.now, longest_load(m->worker)))
+        put(m, &(struct load_entry){.kind = LOAD_STALE_FILL,
+                                    .ms_ago = recent_keys_age_ms(fills, m->key->hash, m->moment.now)});
+}
+
 void loads_give(struct worker *w, const struct key *key, bool with_slot, struct out *out)
 {
     struct moving_key m = {.worker = w, .fetching = protect_fetching(&w->exec), .key = key, .out = out};
@@ -223,6 +233,7 @@ void loads_give(struct worker *w, const struct key *key, bool with_slot, struct 
     give_forgotten(&m);
     if (with_slot && protect_on(&w->exec))
         give_unknown(&m);
+    give_stale_fill(&m);
 }
 
 void loads_each_key(struct worker *w, fetching_visitor *visit, void *arg)
@@ -309,7 +320,11 @@ static void take_entry(struct moving_key *m, struct load_entry *entry)
     case LOAD_MISS: take_miss(m, entry); break;
     case LOAD_FORGOTTEN: take_forgotten(m, entry->forgotten); break;
     case LOAD_UNKNOWN: extend(&m->fetching->unknown_until_ms, entry->unknown_until); break;
-    case LOAD_DELETE: loads_note_delete(m->worker, m->key, (span){entry->deleted_ms_ago});
+    case LOAD_STALE_FILL:
+        recent_keys_note(&m->fetching->stale_fills, m->key->hash,
+                         after(m->moment.now, (span){-(int64_t)entry->ms_ago}));
+        break;
+    case LOAD_DELETE: loads_note_delete(m->worker, m->key, (span){entry->ms_ago});
     }
 }
 

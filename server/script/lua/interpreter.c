@@ -13,6 +13,7 @@
 #include "server/base/check.h"
 #include "server/base/log.h"
 #include "server/base/ticks.h"
+#include "server/command/fills/stale_keys.h"
 #include "server/core/state.h"
 #include "server/command/run.h"
 #include "server/net/flow/growth.h"
@@ -752,6 +753,7 @@ static void go_on(struct interpreter *i, struct exec *x, const struct script_cal
     x->session->waits_for = "a-script";
     if (x->session->parked != PARK_NOT)
         return;
+    stale_keys_evict(x);
     give_up(i, x->server);
     reply_error(x, "ERR out of memory");
 }
@@ -833,5 +835,9 @@ void interpreter_leave(struct worker *w, struct session *session)
         return;
     log_event(LOG_LEVEL_WARNING, "script_stopped", "sha=%s written=%s: its client was closed", i->run.name,
               i->run.has_written ? "yes" : "no");
+    (void)gate_enter(w->server->gate, w->index);
+    w->exec.session = session;
+    stale_keys_evict(&w->exec);
+    gate_leave(w->server->gate, w->index);
     give_up(i, w->server);
 }
