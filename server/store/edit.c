@@ -390,6 +390,8 @@ static enum store_status set_expiry(struct store_edit *e, instant expires)
     policy_change_claim(s, f.place.id);
     copied_expires(s, &f, e->expires, expires);
     shard_count_db(s, e->key.db, 0, (expires.ms != 0) - item_has_expiry(&f.shape));
+    shard_count_state(s, e->key.db, f.shape.meta, item_has_expiry(&f.shape), -1);
+    shard_count_state(s, e->key.db, f.shape.meta, expires.ms != 0, 1);
     bucket_write_begin(f.place.home);
     if (has_room)
         racy_store32(f.item + ITEM_HEADER, expires.ms != 0 ? (uint32_t)(expires.ms + kept - base) : 0);

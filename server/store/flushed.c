@@ -24,7 +24,7 @@ static void end(struct shard *s, struct flush *f)
     atomic_store_explicit(&f->under_way, false, memory_order_relaxed);
     pages_release(f->later, index_bitmap_bytes(&s->index));
     f->later = NULL;
-    f->left = (struct store_db_count){0, 0};
+    f->left = f->left_valueless = (struct store_db_count){0, 0};
     atomic_fetch_sub_explicit(&s->hides, 1, memory_order_relaxed);
 }
 
@@ -35,6 +35,7 @@ void flushed_begin(struct shard *s, uint8_t db)
     if (f->left.items != 0)
         end(s, f);
     f->left = shard_count_of(s, db);
+    f->left_valueless = s->stats.valueless[db];
     if (f->left.items == 0)
         return;
     f->position = 0;
@@ -84,6 +85,10 @@ void flushed_went(struct shard *s, const struct found *f)
 
     of->left.items--;
     of->left.expiring -= item_has_expiry(&f->shape);
+    if (item_is_valueless(f->shape.meta)) {
+        of->left_valueless.items--;
+        of->left_valueless.expiring -= item_has_expiry(&f->shape);
+    }
     if (of->left.items == 0)
         end(s, of);
 }

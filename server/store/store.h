@@ -451,6 +451,8 @@ uint64_t store_scan(struct store *store, unsigned db, uint64_t cursor, size_t co
 
 /* Returns the cursor at which a scan would visit this key. Cursors rise during a scan. */
 uint64_t store_scan_place(const struct store *store, const struct key *key);
+/* Returns the limit of all cursors and places. It is a power of two, and at least 2^24. */
+uint64_t store_scan_end(const struct store *store);
 /* Returns a cursor somewhere in the middle of the scan, chosen by the random number `rng`. */
 uint64_t store_scan_anywhere(const struct store *store, uint64_t rng);
 
@@ -782,6 +784,8 @@ struct store_db_count {
     uint64_t items, expiring;
 };
 struct store_db_count store_db_count(struct store *store, unsigned db);
+/* The same without the items that are no keys for clients (state_exists()), for example leases. */
+struct store_db_count store_key_count(struct store *store, unsigned db);
 /* Sets the entries of the databases that have items. */
 void store_used_dbs(struct store *store, bool is_used[UINT8_MAX + 1]);
 /* The results of the shadows. */

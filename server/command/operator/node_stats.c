@@ -88,7 +88,7 @@ static struct store_db_count count_keys(struct server *server)
     struct store_db_count all = {0};
 
     for (unsigned db = 0; !server_db_is_hidden(server, db); db++) {
-        struct store_db_count one = store_db_count(server->store, db);
+        struct store_db_count one = store_key_count(server->store, db);
 
         all.items += one.items;
         all.expiring += one.expiring;

@@ -128,7 +128,7 @@ enum peer_status count_news_serve(struct worker *w, const struct node_question *
 
     counter_add(&w->counters, subscriptions_uncounted, taken.dropped);
     for (int db = 0; taken.wants_sizes && db < server->options.databases; db++) {
-        struct store_db_count size = store_db_count(server->store, server_db(server, db));
+        struct store_db_count size = store_key_count(server->store, server_db(server, db));
 
         if (size.items > 0)
             peer_counts_put_size(out, (uint8_t)db, size);
