@@ -217,6 +217,16 @@ static bool note(struct exec *x, const struct gather *g, uint32_t k, struct slic
     return false;
 }
 
+/* Returns true if the keys of other nodes exceed client-watch-limit. Each of them would cost a request. */
+static bool are_too_many(struct exec *x, const struct request *rq)
+{
+    uint64_t count = x->session->transaction->expected_len;
+
+    for (uint32_t i = 1; i < rq->argc; i++)
+        count += keys_holder(x->worker, x->db, rq->argv[i]) != ROUTE_HERE;
+    return count > (uint64_t)option_live(x->options, client_watch_limit);
+}
+
 bool expected_watch(struct exec *x, const struct request *rq)
 {
     struct gather *g = gather_of(x);
@@ -224,6 +234,10 @@ bool expected_watch(struct exec *x, const struct request *rq)
 
     if (transaction_of(x->session) == NULL || (g == NULL && (g = gather_new(x, rq->argc - 1, 0)) == NULL)) {
         x->out->failed = true;
+        return false;
+    }
+    if (g->parts_len == 0 && are_too_many(x, rq)) {
+        refuse_more(x);
         return false;
     }
     do {
