@@ -7,6 +7,7 @@
 #include "server/core/state.h"
 #include "server/core/transaction.h"
 #include "server/herd/moves/moving_loads.h"
+#include "server/nodes/cluster_scan/cluster_scan.h"
 #include "server/nodes/handover/handover.h"
 #include "server/nodes/handover/joint/joint.h"
 #include "server/nodes/handover/stopping.h"
@@ -22,6 +23,7 @@
 #include "server/push/slow_job.h"
 #include "server/nodes/remote/ask/forward.h"
 #include "server/nodes/remote/ask/queue.h"
+#include "server/nodes/remote/news/flush_news.h"
 #include "server/nodes/remote/news/protection_news.h"
 #include "server/nodes/remote/news/rule_news.h"
 #include "server/nodes/remote/gather/everywhere.h"
@@ -249,8 +251,8 @@ static void after_routes(struct server *server, const struct routes *before, con
 
 static bool may_go(struct server *server, bool *granules, bool closed)
 {
-    return handover_lets_go(server, granules) && joint_lets_go(server, granules) &&
-           origins_let_go(server, granules, closed);
+    return flush_news_lets_go(server) && handover_lets_go(server, granules) &&
+           joint_lets_go(server, granules) && origins_let_go(server, granules, closed);
 }
 
 static enum departure departure(struct server *server)
@@ -325,6 +327,9 @@ const struct hooks hooks = {
     .answer_of_node = everywhere_answer,
     .forget_answers = everywhere_forget,
     .place_of_joint_keys = joint_place,
+    .run_cluster_scan = cluster_scan_run,
+    .reply_cluster_scan = cluster_scan_reply,
+    .answer_cluster_scan = cluster_scan_answer,
     .scan_with_joint_keys = joint_scan,
     .joint_node = joint_node,
     .joint_ready = joint_ready,

@@ -40,6 +40,7 @@
 #include "server/push/tracking_peers.h"
 #include "server/nodes/remote/news/count_news.h"
 #include "server/nodes/remote/hints/hints.h"
+#include "server/nodes/remote/news/flush_news.h"
 #include "server/nodes/remote/news/protection_news.h"
 #include "server/nodes/remote/news/rule_news.h"
 #include "server/nodes/remote/link/link.h"
@@ -357,6 +358,7 @@ static void worker_tick(struct worker *w)
         watch_clock();
         rule_news_tick(w);
         count_news_tick(w);
+        flush_news_tick(w);
         handover_tick(w);
         watermark_tick(w);
         joint_tick(w);

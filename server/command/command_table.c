@@ -4,6 +4,7 @@
  * the search needs one multiplication, one slot and one comparison. The slots are filled before main() runs,
  * and never change. */
 #include "server/command/handlers.h"
+#include "server/command/scan/key_scan.h"
 #include "server/command/tags.h"
 #include "server/command/words.h"
 

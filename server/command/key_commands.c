@@ -266,6 +266,8 @@ void cmd_keys(struct exec *x, struct request *rq)
     struct slice pattern = rq->argv[1];
     struct key_walk *keys;
 
+    if (hooks.reply_cluster_scan(x))
+        return;
     if (store_db_count(x->store, x->db).items == 0) {
         reply_array(x, hooks.keys_elsewhere(x));
         hooks.put_keys_elsewhere(x);
@@ -321,6 +323,8 @@ void cmd_randomkey(struct exec *x, struct request *rq)
     struct draw *draw;
 
     (void)rq;
+    if (hooks.reply_cluster_scan(x))
+        return;
     if (store_db_count(x->store, x->db).items == 0) {
         reply_null(x);
         return;

@@ -98,6 +98,12 @@ enum joint_bring {
     JOINT_REFUSED       /* only keys of this node can be used */
 };
 
+enum cluster_scan_result {
+    CLUSTER_SCAN_READY,    /* call the handler, which writes the result */
+    CLUSTER_SCAN_STOPS,    /* the request waits, or was answered with an error */
+    CLUSTER_SCAN_DECLINES, /* it is another command, or a node of 0.4.0 takes part */
+};
+
 /* Whether a client's writes of kept keys would survive a crash. */
 enum writes_state {
     WRITES_PROTECTED,
@@ -178,6 +184,12 @@ struct hooks {
     bool (*is_in_share)(struct exec *x, struct slice name);
     /* For a queued request that concerns all nodes, for example KEYS. */
     void (*run_everywhere)(struct exec *x, const struct command *command, struct request *rq);
+    /* For SCAN, KEYS, DBSIZE and RANDOMKEY of the whole cluster, and for the parts of other nodes:
+     * cluster_scan/cluster_scan.h. */
+    enum cluster_scan_result (*run_cluster_scan)(struct exec *x, const struct command *command,
+                                                 const struct request *rq);
+    bool (*reply_cluster_scan)(struct exec *x);
+    void (*answer_cluster_scan)(struct exec *x, const struct request *rq);
     /* Executes SCAN for the keys of this node, also for those that the joint node has at the moment. */
     void (*scan_with_joint_keys)(struct exec *x, uint64_t cursor, const struct scan_words *words);
     /* For KEYS: the number of keys that the other nodes have listed, and a function that writes them. */

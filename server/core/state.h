@@ -184,6 +184,15 @@ struct server_backups {
     _Atomic uint64_t splits_begun, splits_ended;
 };
 
+/* How a delayed flush reaches nodes that join: nodes/remote/news/flush_news.h. */
+struct flush_news {
+    _Atomic int64_t asked_ms; /* when a client has last sent flush_all, by the steady clock; 0: unknown */
+    _Atomic uint64_t told;    /* a hash of the processes that know about the delayed flush */
+    /* Only for worker 0: the same hash for the calls that are under way, or 0 if one has failed. */
+    uint64_t telling;
+    unsigned under_way;
+};
+
 struct server {
     /* CONFIG SET changes it under options_lock; other threads read it with relaxed loads. */
     struct options options;
@@ -282,6 +291,7 @@ struct server {
     int64_t next_tick_ms; /* when worker 0 calls server_tick() again */
     /* When a delayed flush is due, see server_flush_at(); 0: none is planned. */
     _Atomic int64_t flush_at_ms;
+    struct flush_news flush_news;
     /* Owned by memcache_auth.c, under options_lock; NULL: there is no such file. */
     struct memcache_auth *memcache_auth;
     struct refused_clients refused_clients[REFUSED_REASONS]; /* under options_lock */

@@ -154,7 +154,7 @@ class Herds(Callers):
                     found += not_taken_over(herd.operations, disturbances + self.weather.delays)
             elif has_room and not herd.is_slow and kind not in too_slow and (kind != "herd" or self.protection != "no"):
                 most = (HANDFUL if kind == "herd" else 1) + reloads(herd.operations)
-                found += too_many_queries(herd.operations, most, disturbances)
+                found += too_many_queries(herd.operations, most, disturbances + self.weather.flushes)
             if (kind == "leased" or not herd.is_slow) and load_time(herd.operations) > TOO_LONG[kind]:  # because of a fault
                 too_slow.add(kind)
             found += old_versions(herd.operations) if kind != "herd" else []

@@ -7,6 +7,7 @@ import random
 
 import batch_herds
 import copies
+import flush_steps
 import herds
 import journal_steps
 import pipelines
@@ -42,6 +43,7 @@ SUITED_STEPS = {
     "counters": (0.5, ["shrink"]),
     "groups": (0.9, ["busy"] * 3),
     "giants": (0.5, ["restart"]),
+    "key_scans": (0.8, [flush_steps.slow_join.__name__, "restart"]),
     "copies": (0.5, ["restart"]),
 }
 

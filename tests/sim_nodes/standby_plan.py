@@ -58,6 +58,7 @@ class StandbyPlan(Plan):
         if self.nodes >= 5 and self.happens(0.5):  # five voters, so that any two nodes may fail
             self.options["cluster-seeds"] = " ".join(ADDRESS % k for k in range(1, 6))
         self.clients = ["protection"] + ([name for name, share in CLIENTS.items() if self.happens(share)] or ["sessions"])
+        self.clients += ["key_scans"] * (random.Random("standby scans: %d" % seed).random() < 0.2)
         kinds = [*steps.STANDBYS, *MORE_STEPS, *["crash_in_takeover"] * (2 if self.nodes > 3 else 0)]
         self.steps = [self.step(number, choose(kinds)) for number in range(1, self.random.randint(2, 4) + 1)]
         self.choose_writes()

@@ -56,6 +56,7 @@ class Weather:
         self.faulty = []  # keys may be lost, and requests may fail
         self.delays = []  # requests may take long, because a node is frozen or busy, or because packets are slow
         self.moves = []   # keys may be changing their node
+        self.flushes = []  # a client flushes a database, so the nodes treat the loads of all databases as outdated
         self.new_links = []  # the nodes replace their connections, because a secret was removed
         # Parts of `faulty` that must not lose keys which seldom change (resting_history.py):
         self.outages, self.covered_crashes = [], []

@@ -13,6 +13,7 @@ import durable_history  # noqa: E402
 import fate_history  # noqa: E402
 import herd_history  # noqa: E402
 import last_copy_history  # noqa: E402
+import listing_history  # noqa: E402
 import lock_history  # noqa: E402
 import news_history  # noqa: E402
 import page_history  # noqa: E402
@@ -564,6 +565,29 @@ class Deletes(Judge):
         lock = op(SET, 2, delete_history.LOCK)
         self.finds(None, self.check(UNKNOWN, delete_history.LOCK, lock))
         self.finds("a late delete has removed a newer lock", self.check(UNKNOWN, None, lock))
+
+
+class Listings(Judge):
+    def check(self, kind, *values):
+        """The keys a and b stay, and c may exist."""
+        return listing_history.check([op(kind, n, value) for n, value in enumerate(values)], set("ab"), set("abc"))
+
+    def test_scans(self):
+        self.finds(None, self.check("SCAN", [b"7", ["a", "c"]], [b"0", ["b", "a"]]))
+        self.finds("SCAN skipped keys", self.check("SCAN", [b"7", ["a"]], [b"0", ["c"]]))
+        self.finds("a deleted key was listed", self.check("SCAN", [b"0", list("abd")]))
+        self.finds("a cursor is too large", self.check("SCAN", [2 ** 53, ["a"]], [b"0", ["b"]]))
+
+    def test_keys(self):
+        self.finds(None, self.check("KEYS", list("ba")))
+        self.finds("KEYS skipped keys", self.check("KEYS", list("ac")))
+        self.finds("KEYS listed a key twice", self.check("KEYS", list("aba")))
+
+    def test_counts_and_draws(self):
+        for count, why in (1, "DBSIZE is too low"), (2, None), (3, None), (4, "DBSIZE is too high"):
+            self.finds(why, self.check("DBSIZE", count))
+        for key, why in ("c", None), (None, "RANDOMKEY found no key"), ("d", "a deleted key was listed"):
+            self.finds(why, self.check("RANDOMKEY", key))
 
 
 class Protection(Judge):

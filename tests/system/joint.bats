@@ -305,7 +305,8 @@ exec_after()
     for i in 0 1 2; do
         is 100 at "$i" EVAL "return #redis.call('KEYS', 'key*')" 0
         is 100 at "$i" EVAL "return redis.call('DBSIZE')" 0
-        is 11 at "$i" EVAL "return #redis.call('SCAN', '0', 'MATCH', 'key1?', 'COUNT', '5')[2] + 1" 0
+        is 10 at "$i" EVAL "return #redis.call('SCAN', '0', 'MATCH', 'key1?', 'COUNT', '100')[2]" 0
+        is 1 at "$i" EVAL "local page = redis.call('SCAN', '0', 'COUNT', '5') return page[1] ~= '0' and #page[2] < 50" 0
     done
     # Some rate limiters delete all their keys in this way. The script begins again while keys of other nodes are on
     # their way to the joint node. Large values take longer.

@@ -368,5 +368,6 @@ void mc_flush_all(struct exec *x, struct request *rq)
     /* In both cases, this replaces a flush that was planned for later. */
     if (!command_flush_at(x, delay > 0 ? memcache_expiry(x->now, delay) : (instant){0}))
         return;
-    reply_line(x, "OK");
+    if (!flush_reply_to_node(x))
+        reply_line(x, "OK");
 }

@@ -2,6 +2,7 @@
 
 #include <strings.h>
 
+#include "protocol/peer.h"
 #include "protocol/resp.h"
 #include "server/base/glob.h"
 #include "server/core/hooks.h"
@@ -31,6 +32,16 @@ bool key_scan_wants_name(const struct scan_words *words, struct slice name)
     return words->any_name || glob_matches(words->pattern, name);
 }
 
+bool key_scan_wants(const struct scan_words *words, const struct scan_item *item)
+{
+    return state_exists(item->state) && is_of_type(words, item) && key_scan_wants_name(words, item->key);
+}
+
+bool key_scan_wants_type(const struct scan_words *words, const char *type)
+{
+    return strcmp(type, "none") != 0 && wants_type(words, type);
+}
+
 static void put_key(struct key_listing *list, struct slice name)
 {
     out_commit(&list->keys, resp_put_bulk(out_room(&list->keys, RESP_BULK_MAX(name.len)), name));
@@ -39,7 +50,7 @@ static void put_key(struct key_listing *list, struct slice name)
 
 void key_scan_add(struct key_listing *list, struct slice name, const char *type)
 {
-    if (strcmp(type, "none") != 0 && wants_type(list->words, type))
+    if (key_scan_wants_type(list->words, type))
         put_key(list, name);
 }
 
@@ -66,9 +77,7 @@ static void list_scanned(void *arg, const struct scan_item *item)
     struct visit *v = arg;
     struct key_listing *list = v->list;
 
-    if (state_exists(item->state) && is_of_type(list->words, item) &&
-        key_scan_wants_name(list->words, item->key) &&
-        (list->leaves_out == NULL || !list->leaves_out(v->x, item->key)))
+    if (key_scan_wants(list->words, item) && (list->leaves_out == NULL || !list->leaves_out(v->x, item->key)))
         put_key(list, item->key);
 }
 
@@ -107,12 +116,23 @@ void key_scan_reply(struct exec *x, uint64_t cursor, struct key_listing *list)
     out_free(&list->keys);
 }
 
+uint32_t scan_flags(uint32_t flags, const struct request *rq)
+{
+    return rq->argc > 1 && slice_is(rq->argv[1], "part") ? flags | CMD_SKIP_MONITOR : flags;
+}
+
 void cmd_scan(struct exec *x, struct request *rq)
 {
     struct scan_words words;
     struct key_listing list = {.words = &words, .keys.limit = x->out->limit};
     uint64_t cursor;
 
+    if (hooks.reply_cluster_scan(x))
+        return;
+    if (x->asked != NULL && (x->asked->header.flags & PEER_LOCAL) && slice_is(rq->argv[1], "part")) {
+        hooks.answer_cluster_scan(x, rq);
+        return;
+    }
     if (!read_cursor(rq->argv[1], &cursor)) {
         reply_error(x, "ERR invalid cursor");
         return;

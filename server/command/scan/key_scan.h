@@ -18,6 +18,10 @@ struct key_listing {
 
 /* Lists the next keys of the store, and returns the next cursor. */
 uint64_t key_scan(struct exec *x, uint64_t cursor, struct key_listing *list);
+/* Returns true if the item is a key that fits MATCH and TYPE. */
+bool key_scan_wants(const struct scan_words *words, const struct scan_item *item);
+/* Returns true if the type is not "none", and fits TYPE. */
+bool key_scan_wants_type(const struct scan_words *words, const char *type);
 /* Returns true if the name fits MATCH. */
 bool key_scan_wants_name(const struct scan_words *words, struct slice name);
 /* Lists one more key with such a name, unless its type is "none" or does not fit TYPE. */
@@ -26,5 +30,8 @@ void key_scan_add(struct key_listing *list, struct slice name, const char *type)
 const char *key_scan_type(struct exec *x, struct slice name);
 /* Writes the reply, and frees the buffer. */
 void key_scan_reply(struct exec *x, uint64_t cursor, struct key_listing *list);
+
+/* Hides the questions of a cluster scan (nodes/cluster_scan/scan_questions.h) from MONITOR. */
+uint32_t scan_flags(uint32_t flags, const struct request *rq);
 
 #endif

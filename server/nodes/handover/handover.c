@@ -39,6 +39,7 @@ bool handover_init(struct server *server)
         }
         return false;
     }
+    pthread_mutex_init(&h->gains.lock, NULL);
     server->handover = h;
     return !server->options.cluster_enabled ||
            (h->void_source = calloc(STORE_DATABASES_MAX, sizeof *h->void_source)) != NULL;
@@ -87,6 +88,7 @@ void handover_flush(struct server *server, int db)
         for (unsigned g = 0; g < GRANULES_DEFAULT && (d == db || db == CHANGES_ALL_DATABASES); g++)
             atomic_store_explicit(&h->void_source[d][g], true, memory_order_relaxed);
     }
+    joint_keys_flush(server->joint_keys, db);
 }
 
 /* Returns true if there is anything with this key: a value, an expired one in its grace, or a lease. */

@@ -75,6 +75,8 @@ bool handover_has_had(struct worker *worker, const struct key *key);
 void handover_flush(struct server *server, int db);
 /* Returns true if this node may have items of granules that it does not serve. Any thread may call it. */
 bool handover_has_leftovers(const struct server *server);
+/* The same for items that no node is going to pull. They remain after a fault, until they are swept. */
+bool handover_has_outdated(const struct server *server);
 /* Continues the background work. Call it regularly. */
 void handover_tick(struct worker *worker);
 

@@ -5,6 +5,7 @@
 #include "protocol/key_names.h"
 #include "server/core/state.h"
 #include "server/nodes/handover/flushes.h"
+#include "server/nodes/handover/gains.h"
 #include "server/nodes/handover/handover.h"
 #include "server/nodes/handover/move.h"
 #include "server/nodes/handover/pulls.h"
@@ -52,6 +53,7 @@ struct paging {
 struct handover {
     struct moves *moves;
     struct pulls *pulls;
+    struct gains gains;
     struct unpacker *unpacker;
     struct retention *retention; /* these two exist only with the option standby */
     struct hidden *hidden;
@@ -72,6 +74,7 @@ struct handover {
     _Atomic int64_t awaited_ms[GRANULES_MAX]; /* since when the source is SOURCE_AWAITED */
     /* For the control thread: granules that have moved away, and of which this node may still have items. */
     bool leftovers[GRANULES_MAX];
+    bool was_given[GRANULES_MAX]; /* it has moved as planned, so its recipient takes all these items */
     /* For the granules in `leftovers`: the number that identifies their items (see cluster_state), if this
      * node may serve these items again; else 0. */
     uint32_t items_id[GRANULES_MAX];
@@ -99,6 +102,7 @@ struct handover {
     } counted; /* the last arguments and result of present_share() */
     unsigned granules, closed_len, swept_len;
     _Atomic unsigned leftovers_len; /* other threads read it */
+    _Atomic bool has_outdated;      /* see handover_has_outdated() */
 };
 
 /* Selects the databases of the clients, and the items that wait for an acknowledgement, but no granule yet.
@@ -107,6 +111,9 @@ struct aside_keys handover_own_keys(const struct server *server);
 
 /* Lists all items, also expired ones, because they may be in their grace. */
 static const instant long_ago = {0};
+
+/* Call it after `leftovers` has changed. */
+void handover_note_outdated(struct handover *h);
 
 /* Raises keep-memory while this node serves more granules than usual, and lowers it again afterwards. The
  * control thread calls it regularly. */

@@ -211,6 +211,20 @@ void handover_recall(struct server *server, const uint32_t *items_id, unsigned g
     }
 }
 
+/* A granule is closed here before it is given away, so the present routes already lack it. */
+static void note_changes(struct server *server, const struct routes *before, const struct routes *next)
+{
+    const struct routes *present = atomic_load(&server->routes); /* only this thread replaces the routes */
+    struct handover *h = server->handover;
+
+    gains_follow(&h->gains, before, next, present != NULL ? present->version + 1 : 1);
+    for (unsigned g = 0; before != NULL && g < h->granules; g++) {
+        if (before->holders[g] == ROUTE_HERE)
+            h->was_given[g] = present->holders[g] != ROUTE_HERE && next->holders[g] < ROUTE_HERE;
+    }
+    handover_note_outdated(h);
+}
+
 void handover_before(struct server *server, const struct routes *before, struct routes *next)
 {
     struct handover *h = server->handover;
@@ -222,6 +236,7 @@ void handover_before(struct server *server, const struct routes *before, struct 
     close_returning(h, next);
     if (server->notes != NULL)
         close_for_guests(server, next);
+    note_changes(server, before, next);
     for (unsigned g = 0; g < h->granules; g++) {
         CHECK(!h->has_guests[g] || before == NULL || before->holders[g] != ROUTE_HERE);
         if (next->source[g] == SOURCE_AWAITED && (before == NULL || before->source[g] != SOURCE_AWAITED)) {
@@ -307,6 +322,7 @@ void handover_after(struct server *server, const struct routes *before, const st
         h->items_id[g] = before->items_id[g];
         h->losses[g] = losses_to_compare(server, before, g);
     }
+    handover_note_outdated(h);
     note_share(server, before, now);
     if (some)
         herd_flushed(server, CHANGES_ALL_DATABASES);

@@ -291,6 +291,7 @@ static bool forget_swept(struct handover *h)
         }
     }
     h->swept_len = 0;
+    handover_note_outdated(h);
     return opens;
 }
 
@@ -368,6 +369,20 @@ bool handover_lets_go(const struct server *server, bool *granules)
         some |= granules[g];
     }
     return some;
+}
+
+void handover_note_outdated(struct handover *h)
+{
+    bool some = false;
+
+    for (unsigned g = 0; g < h->granules; g++)
+        some |= h->leftovers[g] && !h->was_given[g];
+    h->has_outdated = some;
+}
+
+bool handover_has_outdated(const struct server *server)
+{
+    return server->handover->has_outdated;
 }
 
 bool handover_has_leftovers(const struct server *server)

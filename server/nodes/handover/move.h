@@ -119,6 +119,20 @@ void move_end_all(struct worker *w);
 uint64_t move_that_brings(struct worker *w, enum peer_kind kind, const struct key *key);
 bool move_await(struct worker *w, uint64_t number, int64_t max_ms);
 
+/* These five let a cluster scan (cluster_scan.h) find a moment at which no item is on its way. */
+
+/* Returns a number that rises before this node asks for items, and before it gives some away. */
+uint64_t move_activity(const struct server *server);
+/* Returns true if items may be on their way to this node. The moves that ask the node `except` do not count,
+ * unless that is NULL. Their numbers are appended to `numbers` instead, with 8 bytes each. */
+bool move_is_open(struct server *server, const struct node_id *except, struct out *numbers);
+/* Returns true if this node has answered such a move. */
+bool move_was_answered(struct server *server, struct cached_reply_id id);
+/* Delays new moves for this time. No move waits for more than one pause, and a script for none. */
+void move_pause(struct worker *w, span time);
+/* Like move_await(), for all moves that have been sent. */
+void move_await_all(struct worker *w, int64_t max_ms);
+
 /* Removes what an answer says about one key from `bytes`, the rest of the answer. The times of
  * the wire item then count from w->now. Returns false if the answer is malformed. The caller compares the
  * item's key with the one that it has asked for. wire_item->trip is also set if there is no item. */

@@ -7,6 +7,7 @@
 #include "server/journal/core/journal.h"
 #include "server/nodes/handover/retention.h"
 #include "server/base/check.h"
+#include "server/net/sending.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/loss/aside.h"
 
@@ -377,6 +378,9 @@ static enum peer_status answer_move(struct worker *w, const struct node_question
     struct cached_reply_news news;
     size_t begun = out->len, pins = out->pins_len;
 
+    moves_of(w->server)->activity++;
+    if (q->link != NULL)
+        conn_set_unsent_move(conn_of(q->link), MOVE_UNFINISHED); /* a script may get the next turn */
     switch (reply_cache_begin(moves_of(w->server)->reply_cache, m->id, q->began_steady, out, &news)) {
     case CACHED_REPLY_NEW: ship(w, q, m, news.unevictable, out); break;
     case CACHED_REPLY_LATER: return PEER_OVERLOADED;
@@ -429,6 +433,11 @@ enum peer_status move_serve(struct worker *w, const struct node_question *q, str
     if (m.kind != PEER_TAKE)
         atomic_store(&moves_of(w->server)->moved_ms, w->steady.ms);
     return answer_move(w, q, &m, out);
+}
+
+bool move_was_answered(struct server *server, struct cached_reply_id id)
+{
+    return reply_cache_has_answered(moves_of(server)->reply_cache, id);
 }
 
 /* ---- before the node stops ---- */

@@ -18,9 +18,11 @@ enum { REFUSALS = 256 };
 enum { REFUSED_MS = 3000 }; /* a recipient without room asks again within this time */
 
 struct moves {
-    _Atomic int64_t moved_ms; /* when this node last took items, or answered a JOIN or BACK */
+    _Atomic int64_t moved_ms;  /* when this node last took items, or answered a JOIN or BACK */
+    _Atomic uint64_t activity; /* see move_activity() */
     /* as the recipient */
-    pthread_mutex_t lock; /* for `donors`, their lists, and `last` */
+    _Atomic int64_t paused_until_ms; /* see move_pause() */
+    pthread_mutex_t lock;            /* for `donors`, their lists, and `last` */
     struct donor *donors;
     uint64_t last;                   /* number of the latest move */
     _Atomic uint64_t last_uncertain; /* this node's standby may lack the items of the moves up to this one */

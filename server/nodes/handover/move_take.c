@@ -4,6 +4,7 @@
  * script that runs alone may use the moves of other workers. */
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <time.h>
 
 #include <utlist.h>
@@ -66,9 +67,10 @@ struct move {
     struct move_options options;
     uint64_t number;
     instant until;
-    struct call *call; /* the question, or the wait for the link; NULL: move_tick() has to go on */
-    bool is_wrapped;   /* the last question was a MOVE */
-    bool is_lasting;   /* it may bring unevictable items, and goes on after `until` */
+    instant paused_until; /* see move_pause(); ms 0: it does not wait for that */
+    struct call *call;    /* the question, or the wait for the link; NULL: move_tick() has to go on */
+    bool is_wrapped;      /* the last question was a MOVE */
+    bool is_lasting;      /* it may bring unevictable items, and goes on after `until` */
     /* With the option standby, a finished move stays in the list until its items are committed. */
     bool is_finished;
     /* The answer was lost. The move holds back the floor until the donor knows this, or has forgotten it. */
@@ -79,6 +81,7 @@ struct move {
     /* A script of another worker may set these two. */
     _Atomic bool in_doubt; /* a MOVE may have been executed, but its answer has not come */
     _Atomic bool is_stored;
+    _Atomic bool is_open; /* it was sent, and its items have not all been stored yet */
     size_t len;
     uint8_t body[];
 };
@@ -468,6 +471,8 @@ static struct call *send_wrapped(struct worker *w, uint16_t member, struct move 
         return call;
     call->dated = true;
     LOCKED(&moves_of(w->server)->lock);
+    m->is_open = !m->is_stored;
+    moves_of(w->server)->activity++;
     to = number_put(number_put(put_receipt(w->server, m->donor, to, &floor), m->number, 8), room, 8);
     to = number_put(
         to, m->options.kind | (retains ? MOVE_KIND_RETAINS : 0) | MOVE_KIND_LOADS | MOVE_KIND_AGES, 1);
@@ -492,6 +497,7 @@ static void ask(struct move *m, uint16_t member)
         .kind = m->options.kind, .max_wait_ms = MAX_WAIT_MS, .done = on_answer, .arg = m};
     const struct link *l = links_to(w->links, member);
 
+    m->paused_until.ms = 0;
     m->is_wrapped = !m->options.bare && link_is_up(l);
     if (m->is_wrapped) {
         m->is_lasting = link_knows(l, PEER_KNOWS_LASTING_MOVES) && store_spares_keys(w->server->store);
@@ -530,6 +536,18 @@ static bool add(struct moves *ms, struct move *m, const struct view_member *memb
     return true;
 }
 
+/* Returns true until the pause is over. The worker's next tick then comes in time. */
+static bool waits_for_pause(struct move *m)
+{
+    struct worker *w = m->worker;
+    int64_t left_ms = since(m->paused_until, w->steady).ms;
+
+    if (m->paused_until.ms == 0 || left_ms <= 0 || w->links == NULL)
+        return false;
+    w->next_tick_ms = MIN(w->next_tick_ms, w->ticks_ms + left_ms);
+    return true;
+}
+
 uint64_t move_begin(struct worker *w, uint16_t donor, struct slice body, const struct move_options *options)
 {
     struct move *m = malloc(sizeof *m + body.len);
@@ -546,7 +564,10 @@ uint64_t move_begin(struct worker *w, uint16_t donor, struct slice body, const s
         free(m);
         return 0;
     }
-    ask(m, donor);
+    if (!options->bare && !options->is_awaited && !w->exec.alone)
+        m->paused_until.ms = moves_of(w->server)->paused_until_ms;
+    if (!waits_for_pause(m))
+        ask(m, donor);
     return m->number;
 }
 
@@ -596,6 +617,7 @@ static void store_once(struct worker *w, struct move *m, const struct call_answe
     }
     m->options.store(w, m->options.arg, &inner);
     w->receipts.cause = cause;
+    m->is_open = false;
 }
 
 /* Call it after enter(). It leaves the batch. */
@@ -718,7 +740,15 @@ static void repeat(struct move *m)
     char address[ADDRESS_TEXT_MAX];
     uint16_t member;
 
+    if (waits_for_pause(m))
+        return;
     enter(w);
+    if (m->paused_until.ms != 0 && w->links != NULL && !m->is_stored && !has_lost_its_host(m) &&
+        (member = member_of(w, m->donor)) != NOBODY) {
+        ask(m, member);
+        leave(w);
+        return;
+    }
     if (!is_worth_repeating(m)) {
         fail(m);
         return;
@@ -965,4 +995,56 @@ bool move_await(struct worker *w, uint64_t number, int64_t max_ms)
             return false;
     }
     return true;
+}
+
+/* ---- for a cluster scan ---- */
+
+uint64_t move_activity(const struct server *server)
+{
+    return moves_of(server)->activity;
+}
+
+bool move_is_open(struct server *server, const struct node_id *except, struct out *numbers)
+{
+    LOCKED(&moves_of(server)->lock);
+
+    for (const struct donor *d = moves_of(server)->donors; d != NULL; d = d->next) {
+        for (const struct move *m = d->moves; m != NULL; m = m->next) {
+            if (!m->is_open)
+                continue;
+            if (except == NULL || !node_id_equals(&d->id, except))
+                return true;
+            out_commit(numbers, number_put(out_room(numbers, 8), m->number, 8));
+        }
+    }
+    return unpacker_bytes(server->handover->unpacker) > 0;
+}
+
+void move_pause(struct worker *w, span time)
+{
+    if (w->steady.ms >= moves_of(w->server)->paused_until_ms)
+        moves_of(w->server)->paused_until_ms = after(w->steady, time).ms;
+}
+
+/* Returns the number of a move that has been sent, and whose items have not arrived, or 0. */
+static uint64_t any_open(struct moves *ms)
+{
+    LOCKED(&ms->lock);
+
+    for (const struct donor *d = ms->donors; d != NULL; d = d->next) {
+        for (const struct move *m = d->moves; m != NULL; m = m->next) {
+            if (m->is_open && !m->is_stored)
+                return m->number;
+        }
+    }
+    return 0;
+}
+
+void move_await_all(struct worker *w, int64_t max_ms)
+{
+    int64_t until = clock_ticks_ms() + max_ms;
+    uint64_t number;
+
+    while ((number = any_open(moves_of(w->server))) != 0 && move_await(w, number, until - clock_ticks_ms()))
+        continue;
 }

@@ -155,6 +155,15 @@ enum cached_reply_state reply_cache_begin(struct reply_cache *all, struct cached
     return CACHED_REPLY_NEW;
 }
 
+bool reply_cache_has_answered(struct reply_cache *all, struct cached_reply_id id)
+{
+    LOCKED(&all->lock);
+    const struct asker *a = asker_of(all, id.process);
+    const struct cached_reply *reply = a != NULL ? last_up_to(a, id.number) : NULL;
+
+    return reply != NULL && reply->number == id.number;
+}
+
 /* Takes over `bytes`. */
 static void keep(struct reply_cache *all, struct cached_reply_id id, struct out *bytes,
                  struct cached_reply_load load)

@@ -78,6 +78,8 @@ struct aside_frame *
 reply_cache_take_records(struct reply_cache *reply_cache,
                          bool (*has_gone)(void *arg, const struct node_process *recipient), void *arg);
 
+/* Returns true if this question was executed. */
+bool reply_cache_has_answered(struct reply_cache *reply_cache, struct cached_reply_id id);
 /* Returns true if an answer that was begun at `since` or later is not confirmed yet. */
 bool reply_cache_is_open(struct reply_cache *reply_cache, instant since);
 /* Returns the number of last copies in all unconfirmed answers. */

@@ -227,6 +227,11 @@ void joint_keys_follow_slots(struct joint_keys *joint_keys,
  * hide a newer value. So the keys of these slots are not awaited any more, unless they are noted. */
 void joint_keys_outdate(struct joint_keys *joint_keys,
                         bool (*is_swept)(void *arg, uint8_t db, struct slice name), void *arg);
+/* This node flushes a database, or all if `db` is negative. A delayed flush cannot wait for the keys that are
+ * away, and the joint node may return them before it has flushed, too. So they are asked back, and
+ * joint_keys_is_flushed() says that their items must be dropped. */
+void joint_keys_flush(struct joint_keys *joint_keys, int db);
+bool joint_keys_is_flushed(struct joint_keys *joint_keys, uint8_t db, struct slice name);
 
 /* ---- at the joint node ---- */
 

@@ -395,6 +395,7 @@ void joint_keys_stays_away(struct joint_keys *j, uint8_t db, struct slice name, 
         return;
     set_lapsed(a, false);
     a->asked = a->comes_back = false;
+    a->is_flushed = false; /* the joint node flushes its guests itself */
     a->recipient->wanted--;
     if (a->recipient == &j->no_recipient) /* no node serves it */
         want_back(j, a);
@@ -481,6 +482,26 @@ void joint_keys_outdate(struct joint_keys *j, bool (*is_swept)(void *arg, uint8_
         if (a->host == 0 && is_swept(arg, a->id[0], joint_keys_name_in(a->id, a->len)))
             a->is_outdated = a->recipient->lost = true;
     }
+}
+
+void joint_keys_flush(struct joint_keys *j, int db)
+{
+    LOCKED(&j->lock);
+
+    for (struct away *a = j->away; a != NULL; a = a->hh.next) {
+        if (db >= 0 && a->id[0] != db)
+            continue;
+        a->is_flushed = true;
+        want_back(j, a);
+    }
+}
+
+bool joint_keys_is_flushed(struct joint_keys *j, uint8_t db, struct slice name)
+{
+    LOCKED(&j->lock);
+    const struct away *a = find_away(j, db, name);
+
+    return a != NULL && a->is_flushed;
 }
 
 bool joint_keys_lacks_notes(struct joint_keys *j, bool (*is_kept)(void *arg, uint8_t db, struct slice name),

@@ -35,6 +35,7 @@ struct away {
     bool comes_back, asked;       /* the joint node was asked to send it back, and has not answered yet */
     bool is_lapsed;               /* see joint_keys_follow_slots() */
     bool is_outdated;             /* see joint_keys_outdate() */
+    bool is_flushed;              /* see joint_keys_flush() */
     bool is_in_doubt;             /* see joint_keys_on_answer_lost() */
     struct away *next, *prev;     /* in `wanted`, unless it was asked */
     struct away *before, *behind; /* in its stretch */

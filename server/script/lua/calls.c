@@ -188,18 +188,21 @@ static void note_guest(void *arg, struct slice name)
 }
 
 /* Brings the keys if other nodes serve them. Returns why the script cannot use them, or NULL. */
-static const char *refused_in_cluster(struct interpreter *i, const struct command **command,
-                                      struct request *rq)
+static const char *refused_in_cluster(struct interpreter *i, const struct command *c, struct request *rq)
 {
-    const struct command *c = *command;
     struct exec *x = i->run.x;
     const struct routes *routes = x->worker->routes.routes;
     bool restarts = i->run.restarts && !i->run.has_written;
     struct key_place place = {0};
     bool are_here;
 
-    if (routes_all_here(x->server, routes) || everywhere_is_known_here(c))
+    if (routes == NULL || everywhere_is_known_here(c))
         return NULL;
+    if (routes_all_here(x->server, routes)) {
+        if (command_asks_all(c) && !x->session->redirects)
+            i->run.everywhere = everywhere_now_kind(c, rq);
+        return NULL;
+    }
     if (command_asks_all(c) && x->session->redirects && c->asks != ASK_ALL_AGREED)
         return NULL;
     if (command_asks_all(c) && (i->run.everywhere = everywhere_now_kind(c, rq)) == EVERYWHERE_REFUSED)
@@ -208,12 +211,11 @@ static const char *refused_in_cluster(struct interpreter *i, const struct comman
                "node alone";
     if (i->run.everywhere != EVERYWHERE_REFUSED) {
         joint_note_call(x, c, rq);
-        everywhere_now_begin(i->run.everywhere, command, rq);
-        if (!restarts && routes->holders[0] != ROUTE_HERE) {
+        if (!restarts) {
             joint_keys_note_script(x->server->joint_keys, i->run.rq->argv[1]);
             joint_keys_note_late_script(x->server->joint_keys, i->run.rq->argv[1]);
         }
-        return result_of(hooks.connect(x, restarts));
+        return result_of(hooks.connect(x, restarts && !i->run.has_asked_all));
     }
     if (!(c->flags & CMD_PUBSUB))
         keys_place(x, c, rq, &place);
@@ -234,18 +236,18 @@ static const char *refused_in_cluster(struct interpreter *i, const struct comman
 }
 
 /* Like refused_in_cluster(), but also waits for items that are still moving to this node. */
-static const char *bring_keys(struct interpreter *i, const struct command **command, struct request *rq)
+static const char *bring_keys(struct interpreter *i, const struct command *c, struct request *rq)
 {
     struct exec *x = i->run.x;
     const char *why;
 
-    if (i->run.restarts && !((*command)->flags & CMD_READONLY) && !i->run.keeps_to_keys &&
-        !i->run.read_only && !joint_script_may_write(x))
+    if (i->run.restarts && !(c->flags & CMD_READONLY) && !i->run.keeps_to_keys && !i->run.read_only &&
+        !joint_script_may_write(x))
         return NULL;
-    why = refused_in_cluster(i, command, rq);
+    why = refused_in_cluster(i, c, rq);
     if (why != NULL || x->session->parked != PARK_NOT || x->worker->routes.routes == NULL)
         return why;
-    return result_of(joint_await_items(x, *command, rq, i->run.restarts && !i->run.has_written));
+    return result_of(joint_await_items(x, c, rq, i->run.restarts && !i->run.has_written));
 }
 
 enum { REFUSAL_MAX = PERMIT_TEXT_MAX + 64 };
@@ -275,7 +277,7 @@ static const char *refusal(struct interpreter *i, struct request *rq, const stru
         snprintf(room, REFUSAL_MAX, "ERR ACL failure in script: %s", why);
         return room;
     }
-    if ((modes & SERVER_CLUSTER) && (wrong = bring_keys(i, command, rq)) != NULL)
+    if ((modes & SERVER_CLUSTER) && (wrong = bring_keys(i, c, rq)) != NULL)
         return wrong;
     if (i->run.x->session->parked != PARK_NOT) /* the script starts again, perhaps at another node */
         return NULL;
@@ -306,7 +308,9 @@ static void run_command(const struct run *run, const struct command *c, struct r
 
     if (x->server->standby != NULL)
         hints_script_executes(x, c, rq);
-    if (!(modes & SERVER_ORIGINS) || origins_admit(run, c, rq, may_restart))
+    if (run->everywhere != EVERYWHERE_REFUSED)
+        everywhere_run_queued(x, c, rq);
+    else if (!(modes & SERVER_ORIGINS) || origins_admit(run, c, rq, may_restart))
         command_run_queued(x, c, rq);
     counter_add(x->counters, commands_processed, 1);
 }
@@ -362,10 +366,8 @@ static void perform(struct interpreter *i, const struct command *c, struct reque
     if (s->resp != i->run.resp)
         s->resp = i->run.resp;
     admission_step_begin(x, &i->run.admission);
-    if (i->run.everywhere == EVERYWHERE_GATHERED)
-        everywhere_run_queued(x, c, rq);
-    else
-        run_command(&i->run, c, rq, may_restart);
+    run_command(&i->run, c, rq, may_restart);
+    i->run.has_asked_all |= i->run.everywhere != EVERYWHERE_REFUSED;
     admission_step_end(x, &i->run.admission, c);
     if (s->resp != resp)
         s->resp = resp;
@@ -428,9 +430,6 @@ static int call(lua_State *lua, bool raises)
         if (i->run.x->session->parked != PARK_NOT)
             interpreter_end(lua, i, "ERR the script waits");
         counted = failed = i->reply.len > 0 && i->reply.data[0] == '-';
-        if (i->run.everywhere != EVERYWHERE_REFUSED && i->run.everywhere != EVERYWHERE_GATHERED && !failed &&
-            !everywhere_now(i->run.x, i->run.everywhere, &rq, &i->reply))
-            wrong = no_answer;
         if (i->worker->links != NULL)
             read_ahead_on_reply(&i->run.ahead, i->run.x, command, &rq, &i->reply);
         lua_settop(lua, 0); /* frees the stack, because the words may have filled it */

@@ -52,6 +52,7 @@ struct run {
     bool restarts;
     uint64_t seen_guests; /* a bit for the hash of each undeclared guest that it has used */
     unsigned everywhere;  /* enum everywhere_kind of its current call */
+    bool has_asked_all;   /* an earlier call was for all nodes, so a restart would repeat that work */
     bool lets_go;         /* the script will pause and continue later */
     const char *ends;     /* the reason why the script must end, even if it catches errors; or NULL */
     int resp;             /* the RESP version for replies to its calls: redis.setresp() */

@@ -100,7 +100,7 @@ static void end_noted_stay(struct worker *w, const struct key *key, enum homecom
     struct server *server = w->server;
 
     hooks.bring_copy(w, key);
-    if (how == NEVER_LEFT) {
+    if (how == NEVER_LEFT && !joint_keys_is_flushed(server->joint_keys, key->db, key_slice(key))) {
         LOCKED(retention_lock(server, key));
 
         if (retention_has(server, key, PEER_JOIN))

@@ -136,7 +136,9 @@ void joint_store_item(struct worker *w, const struct key *key, const struct wire
     store_edit_begin(w->server->store, w->exec.local, key, w->now, &edit);
     store_edit_drop_moved(&edit);
     store_edit_end(&edit);
-    if (wire_item != NULL && !move_store_item(w, wire_item, settled, NULL))
+    if (wire_item == NULL || joint_keys_is_flushed(w->server->joint_keys, key->db, key_slice(key)))
+        return;
+    if (!move_store_item(w, wire_item, settled, NULL))
         counter_add(&w->counters, joined_lost, 1);
 }
 

@@ -16,6 +16,8 @@
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/copies/lend.h"
 #include "server/nodes/remote/ask/outage.h"
+#include "server/nodes/remote/gather/everywhere.h"
+#include "server/nodes/remote/gather/everywhere_now.h"
 #include "server/nodes/remote/link/link_now.h"
 
 /* How long a script waits for a key that it has not declared. If this node has a copy of the key
@@ -299,24 +301,6 @@ bool joint_has_time(const struct exec *x)
     return exec_outcome(x) == PARK_FRESH || since(x->steady, x->session->parked_first).ms < most;
 }
 
-enum joint_bring joint_connect(struct exec *x, bool restarts)
-{
-    uint16_t node;
-
-    if (x->session->redirects || !joint_node(x->worker, &node))
-        return JOINT_REFUSED;
-    /* A script that cannot start again asks from here. Its next runs go to the joint node. */
-    if (node != ROUTE_HERE && restarts && go_to_joint_node(x, false))
-        return JOINT_STARTS_AGAIN;
-    /* While a key is on its way to this node, neither this node nor the previous one has it. So the script
-     * waits until all keys have arrived. But other requests may bring more keys all the time, so it does not
-     * wait for ever. */
-    if (joint_has_links(x->worker) &&
-        (!restarts || !joint_has_time(x) || joint_keys_coming(x->server->joint_keys) == 0))
-        return JOINT_BROUGHT;
-    return restarts && start_again(x, (span){JOINT_LOOK_MS}) ? JOINT_STARTS_AGAIN : JOINT_FAILED;
-}
-
 bool joint_is_guest(const struct exec *x, struct slice name)
 {
     return joint_keys_is_guest(x->server->joint_keys, x->db, name);
@@ -387,7 +371,7 @@ enum blocker {
 };
 
 /* A move that takes longer than usual may be stuck, so it blocks scripts only in its beginning. */
-static enum blocker script_blocker(struct exec *x)
+static enum blocker find_blocker(struct exec *x, bool needs_items)
 {
     const struct routes *r = x->worker->routes.routes;
 
@@ -395,7 +379,7 @@ static enum blocker script_blocker(struct exec *x)
         outage_stall_is_likely(x, (span){JOINT_MOVES_MS}) || joint_probe_refusing_home(x))
         return BLOCKER_MOVES;
     if (r->moving_since.ms != 0 && since(x->steady, r->moving_since).ms < JOINT_MOVES_MS &&
-        (r->view->moving > 0 || gives_items(x)))
+        (r->view->moving > 0 || (needs_items && gives_items(x))))
         return BLOCKER_MOVES;
     if (x->worker->links->ending > 0)
         return BLOCKER_LINK;
@@ -403,6 +387,11 @@ static enum blocker script_blocker(struct exec *x)
         return BLOCKER_FLUSH;
     /* Other workers can withhold more answers until the script is alone. */
     return x->alone && x->server->withheld_moves > 0 ? BLOCKER_ANSWER : BLOCKER_NONE;
+}
+
+static enum blocker script_blocker(struct exec *x)
+{
+    return find_blocker(x, true);
 }
 
 /* Lets a request wait that has changed nothing, even if it is alone. Returns false if it must not wait. */
@@ -448,8 +437,38 @@ static bool waits_for_blocker(struct exec *x, enum blocker blocker)
     return park(x, (span){JOINT_MOVES_MS + timeout_ms}, (span){JOINT_LOOK_MS});
 }
 
+/* A cluster scan needs a moment at which all slots are served and no item is on its way. That moment may
+ * never come while its script or transaction stops this node. */
+static bool waits_to_ask_all(struct exec *x)
+{
+    return waits_for_blocker(x, everywhere_serves(x) ? find_blocker(x, false) : BLOCKER_MOVES);
+}
+
+enum joint_bring joint_connect(struct exec *x, bool restarts)
+{
+    uint16_t node;
+
+    if (x->session->redirects || !joint_node(x->worker, &node))
+        return JOINT_REFUSED;
+    /* A script that cannot start again asks from here. Its next runs go to the joint node. */
+    if (node != ROUTE_HERE && restarts && go_to_joint_node(x, false))
+        return JOINT_STARTS_AGAIN;
+    if (restarts && waits_to_ask_all(x))
+        return JOINT_STARTS_AGAIN;
+    /* While a key is on its way to this node, neither this node nor the previous one has it. So the script
+     * waits until all keys have arrived. But other requests may bring more keys all the time, so it does not
+     * wait for ever. */
+    if (joint_has_links(x->worker) &&
+        (!restarts || !joint_has_time(x) || joint_keys_coming(x->server->joint_keys) == 0))
+        return JOINT_BROUGHT;
+    return restarts && start_again(x, (span){JOINT_LOOK_MS}) ? JOINT_STARTS_AGAIN : JOINT_FAILED;
+}
+
 bool joint_script_waits(struct exec *x, const struct command *c, const struct request *rq)
 {
+    if (c->asks == ASK_BY_QUEUE && !x->session->redirects && !everywhere_is_all_here(x) &&
+        everywhere_in_queue(x->session->transaction))
+        return waits_to_ask_all(x);
     if (is_late_script(x, c, rq))
         return waits_for_blocker(x, script_blocker(x));
     /* Any script may turn out to be late. Links end rarely and quickly, so all scripts wait for that. */

@@ -8,12 +8,14 @@
 #include "protocol/resp.h"
 #include "server/base/check.h"
 #include "server/core/batch.h"
+#include "server/core/hooks.h"
 #include "server/core/state.h"
 #include "server/command/memcache/memcache.h"
 #include "server/command/scan/scan_words.h"
 #include "server/nodes/remote/gather/gather.h"
 
 enum { CURSOR_BITS = STORE_CURSOR_BITS }; /* size of a node's own cursor */
+enum { NUMBER_BITS = 17 };                /* size of a node's number */
 
 /* ---- SCAN's cursor ---- */
 
@@ -46,7 +48,8 @@ static uint16_t member_from(const struct view *view, uint64_t number)
 
 uint16_t scan_member(const struct view *view, uint64_t cursor, uint64_t *at)
 {
-    uint64_t number = cursor >> CURSOR_BITS;
+    /* A larger cursor is that of a cluster scan, which an old node has interrupted. The scan starts again. */
+    uint64_t number = cursor >> (CURSOR_BITS + NUMBER_BITS) == 0 ? cursor >> CURSOR_BITS : 0;
     uint16_t member = member_from(view, number);
 
     *at = 0;
@@ -160,6 +163,8 @@ static bool gathered(struct exec *x, const struct request *words, bool deletes)
             return false;
         counter_add(x->counters, gather_everywhere, 1);
     }
+    if (deletes)
+        everywhere_check_flush(x, g);
     if ((begins || deletes) && !everywhere_add(x, g))
         return false;
     open = deletes ? everywhere_ask_to_delete(x, g, words) : everywhere_ask(x, g, words);
@@ -410,10 +415,13 @@ static bool flush_ready(struct exec *x, const struct request *rq)
 
 bool everywhere_ready(struct exec *x, const struct command *command, struct request **rq)
 {
+    enum cluster_scan_result scan = hooks.run_cluster_scan(x, command, *rq);
     struct gather *g;
     bool done;
 
     CHECK(command_asks_all(command));
+    if (scan != CLUSTER_SCAN_DECLINES)
+        return scan == CLUSTER_SCAN_READY;
     if (x->session->dialect == DIALECT_MEMCACHE && command->asks != ASK_ALL_AGREED)
         return flush_ready(x, *rq);
     if (command->asks == ASK_ALL_SCAN && !scan_begins(*rq))

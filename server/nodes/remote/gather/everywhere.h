@@ -5,10 +5,10 @@
  * This node asks each member that has not failed to execute its own part (PEER_LOCAL). When all have replied,
  * it runs its own handler and merges the replies. If a member does not reply within cluster-forward-timeout,
  * the client gets an error, because it could not tell half a DBSIZE from a whole one. A member that leaves
- * the cluster in the meantime is left out, and one that joins is not asked any more. RANDOMKEY uses the
- * replies that it gets.
+ * the cluster in the meantime is left out, and one that joins is only asked for a flush (flush_all.c).
  *
- * SCAN visits one node after the other, in the order of their ids. The cursor contains the current node:
+ * cluster_scan/cluster_scan.h answers SCAN, KEYS, DBSIZE and RANDOMKEY, unless a node of 0.4.0 takes part.
+ * Then SCAN visits one node after the other, in the order of their ids. The cursor contains the current node:
  *
  *   0: the beginning    bits 30 and up: the node's number    below: the node's own cursor
  *
@@ -31,6 +31,7 @@
 #include "server/core/command.h"
 #include "server/core/exec.h"
 
+struct ask;
 struct view;
 struct gather;
 
@@ -49,6 +50,10 @@ bool everywhere_add(struct exec *x, struct gather *g);
 bool everywhere_ask(struct exec *x, struct gather *g, const struct request *rq);
 /* The same for a command that deletes keys. Also returns true while some keys have no holder. */
 bool everywhere_ask_to_delete(struct exec *x, struct gather *g, const struct request *rq);
+/* Drops the reply of a member, which is asked again after a pause. */
+void everywhere_repeat(struct exec *x, struct gather *g, struct ask *part);
+/* Does this for the members that have to repeat a flush; flush_all.c has the rules. */
+void everywhere_check_flush(struct exec *x, struct gather *g);
 /* Returns true if the living nodes serve all keys. */
 bool everywhere_serves(const struct exec *x);
 /* Called after the handler has run on this node too. Tells the other nodes that all nodes have executed

@@ -4,8 +4,10 @@
 
 #include "protocol/cut.h"
 #include "protocol/resp.h"
+#include "server/core/hooks.h"
 #include "server/core/state.h"
 #include "server/command/run.h"
+#include "server/command/scan/scan_words.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/remote/ask/outage.h"
 #include "server/nodes/remote/gather/everywhere.h"
@@ -26,12 +28,7 @@ enum everywhere_kind everywhere_now_kind(const struct command *c, const struct r
         return EVERYWHERE_KEYS;
     if (c->asks == ASK_ANY)
         return EVERYWHERE_ANY;
-    if (c->asks != ASK_ALL_SCAN || rq->argc % 2 != 0)
-        return EVERYWHERE_REFUSED;
-    for (uint32_t i = 2; i < rq->argc; i += 2)
-        if (!slice_is(rq->argv[i], "match") && !slice_is(rq->argv[i], "count"))
-            return EVERYWHERE_REFUSED;
-    return EVERYWHERE_SCAN;
+    return c->asks == ASK_ALL_SCAN ? EVERYWHERE_SCAN : EVERYWHERE_REFUSED;
 }
 
 bool everywhere_is_known_here(const struct command *c)
@@ -39,19 +36,30 @@ bool everywhere_is_known_here(const struct command *c)
     return c->asks == ASK_ALL_LIST && strcmp(c->name, "pubsub") == 0;
 }
 
-void everywhere_now_begin(enum everywhere_kind kind, const struct command **command, struct request *rq)
+bool everywhere_is_all_here(const struct exec *x)
+{
+    const struct routes *r = x->worker->routes.routes;
+
+    return r == NULL || (routes_all_here(x->server, r) && !r->pulls);
+}
+
+/* Makes SCAN a KEYS, because the next call could otherwise continue at another node. Returns false if this is
+ * impossible. */
+static bool make_keys(const struct command **command, struct request *rq)
 {
     struct slice pattern = slice_of("*");
 
-    if (kind != EVERYWHERE_SCAN)
-        return;
-    for (uint32_t i = 2; i < rq->argc; i += 2)
+    for (uint32_t i = 2; i + 1 < rq->argc; i += 2) {
+        if (slice_is(rq->argv[i], "type"))
+            return false;
         if (slice_is(rq->argv[i], "match"))
             pattern = rq->argv[i + 1];
+    }
     rq->argv[0] = slice_of("keys");
     rq->argv[1] = pattern;
     rq->argc = 2;
     *command = command_find(rq->argv[0]);
+    return true;
 }
 
 /* The replies so far: a number, keys, or one key. */
@@ -200,7 +208,13 @@ static bool ask_others(struct exec *x, enum everywhere_kind kind, const struct r
     return ok;
 }
 
-bool everywhere_now(struct exec *x, enum everywhere_kind kind, const struct request *rq, struct out *reply)
+bool everywhere_ask_now(struct exec *x, const struct request *rq)
+{
+    return ask_others(x, EVERYWHERE_GATHERED, rq, &(struct sum){0});
+}
+
+/* `reply` is the reply of this node. Adds those of the others. Returns false if a node does not answer. */
+static bool add_others(struct exec *x, enum everywhere_kind kind, const struct request *rq, struct out *reply)
 {
     struct sum s = {.bytes.limit = reply->limit};
     uint8_t *copy;
@@ -237,7 +251,7 @@ static void run_gathered(struct exec *x, const struct command *command, struct r
 
     if ((x->gathered = gather_new(x, 0, 0)) == NULL)
         return;
-    if (!ask_others(x, EVERYWHERE_GATHERED, rq, &(struct sum){0}))
+    if (!everywhere_ask_now(x, rq))
         reply_unanswered(x);
     else if ((error = gather_error(x->gathered)).len > 0)
         reply_raw(x, error.data, error.len);
@@ -251,15 +265,36 @@ static void run_and_add(struct exec *x, enum everywhere_kind kind, const struct 
 {
     struct out reply = {.limit = x->out->limit}, *out = x->out;
 
-    everywhere_now_begin(kind, &command, rq);
+    if (kind == EVERYWHERE_SCAN && !make_keys(&command, rq)) {
+        reply_error(x,
+                    "ERR SCAN with TYPE works in a script or transaction only after all nodes are upgraded");
+        return;
+    }
     x->out = &reply;
     command_run_queued(x, command, rq);
     x->out = out;
-    if (reply.failed || reply.data[0] == '-' || everywhere_now(x, kind, rq, &reply))
+    if (reply.failed || reply.data[0] == '-' || add_others(x, kind, rq, &reply))
         out_move(out, &reply);
     else
         reply_unanswered(x);
     out_free(&reply);
+}
+
+static void run_scan(struct exec *x, enum everywhere_kind kind, const struct command *command,
+                     struct request *rq)
+{
+    enum cluster_scan_result result = hooks.run_cluster_scan(x, command, rq);
+    uint64_t cursor;
+    bool is_malformed = kind == EVERYWHERE_SCAN && !read_cursor(rq->argv[1], &cursor);
+
+    if (result == CLUSTER_SCAN_READY)
+        command_run_queued(x, command, rq);
+    gather_end(x->session);
+    x->gathered = NULL;
+    if (result == CLUSTER_SCAN_DECLINES && (is_malformed || everywhere_is_all_here(x)))
+        command_run_queued(x, command, rq);
+    else if (result == CLUSTER_SCAN_DECLINES)
+        run_and_add(x, kind, command, rq);
 }
 
 /* The handler must not take the gather of a split transaction for its own. */
@@ -269,9 +304,12 @@ void everywhere_run_queued(struct exec *x, const struct command *command, struct
     struct gather *of_transaction = s->gather;
     enum everywhere_kind kind = EVERYWHERE_REFUSED;
 
-    if (!routes_all_here(x->server, x->worker->routes.routes) && !s->redirects &&
-        !everywhere_is_known_here(command))
+    if (x->worker->routes.routes != NULL && !s->redirects && !everywhere_is_known_here(command))
         kind = everywhere_now_kind(command, rq);
+    /* The cursors of SCAN are those of a cluster scan even now, because other nodes may join. */
+    if (kind == EVERYWHERE_GATHERED ? routes_all_here(x->server, x->worker->routes.routes)
+                                    : kind != EVERYWHERE_SCAN && everywhere_is_all_here(x))
+        kind = EVERYWHERE_REFUSED;
     s->gather = x->gathered = NULL;
     if (kind == EVERYWHERE_REFUSED)
         command_run_queued(x, command, rq);
@@ -280,7 +318,7 @@ void everywhere_run_queued(struct exec *x, const struct command *command, struct
     else if (kind == EVERYWHERE_GATHERED)
         run_gathered(x, command, rq);
     else
-        run_and_add(x, kind, command, rq);
+        run_scan(x, kind, command, rq);
     if ((s->gather = x->gathered = of_transaction) != NULL)
         s->holding |= HOLDS_GATHER;
 }

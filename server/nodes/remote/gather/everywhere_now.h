@@ -1,8 +1,10 @@
 /* everywhere_now.h - requests for all nodes, such as KEYS, DBSIZE and SCRIPT, in scripts and transactions.
  *
- * The script or EXEC waits for the other nodes (link_now.h). If a key moves to another node at this moment,
- * it may be missing or appear twice. Two nodes could wait for each other, so only the joint node does this,
- * apart from the first run of a script that cannot start again. */
+ * The script or EXEC waits for the other nodes (link_now.h). Two nodes could wait for each other, so only the
+ * joint node does this, apart from the first run of a script that cannot start again.
+ *
+ * Keys are listed and counted by a cluster scan (cluster_scan/cluster_scan.h). The kinds below say how the
+ * replies are merged instead while a node of 0.4.0 is in the cluster. */
 #ifndef CORRAL_EVERYWHERE_NOW_H
 #define CORRAL_EVERYWHERE_NOW_H
 
@@ -23,14 +25,14 @@ enum everywhere_kind {
 enum everywhere_kind everywhere_now_kind(const struct command *command, const struct request *rq);
 /* Returns true for PUBSUB, whose handler uses the replicated counts (peer_counts.h) instead. */
 bool everywhere_is_known_here(const struct command *command);
-/* Makes SCAN a KEYS, because the next call could otherwise continue at another node. */
-void everywhere_now_begin(enum everywhere_kind kind, const struct command **command, struct request *rq);
-/* `reply` is the reply of this node. Adds those of the others. Returns false if a node does not answer. */
-bool everywhere_now(struct exec *x, enum everywhere_kind kind, const struct request *rq, struct out *reply);
+/* Returns true if this node serves all keys, and has all their items. */
+bool everywhere_is_all_here(const struct exec *x);
+/* Adds the replies of all other nodes to the session's gather. Returns false if a node does not answer. */
+bool everywhere_ask_now(struct exec *x, const struct request *rq);
 
 /* Returns true if some queued requests concern all nodes. */
 bool everywhere_in_queue(const struct transaction *t);
-/* Executes such a request of an EXEC at all nodes. Implements hooks.run_everywhere. */
+/* Executes such a request of an EXEC or script at all nodes. Implements hooks.run_everywhere. */
 void everywhere_run_queued(struct exec *x, const struct command *command, struct request *rq);
 
 #endif

@@ -58,6 +58,8 @@ void gather_end(struct session *s)
         atomic_fetch_add(g->ended, 1);
     if (g->snapshot != NULL)
         g->free_snapshot(g->snapshot);
+    if (g->scan != NULL)
+        g->free_scan(g->scan);
     for (uint32_t i = 0; i < g->parts_len; i++)
         ask_release(g->parts[i]);
     free(g->parts);
@@ -97,7 +99,7 @@ size_t gather_holds(const struct session *s, size_t *blobs)
     const struct gather *g = s->gather;
 
     (void)blobs;
-    return sizeof *g + g->keys * sizeof *g->from + g->words.argv_max * sizeof *g->words.argv;
+    return sizeof *g + g->keys * sizeof *g->from + g->words.argv_max * sizeof *g->words.argv + g->scan_bytes;
 }
 
 static void on_changed(struct ask *p);

@@ -24,6 +24,7 @@
 /* Where the reply for a key comes from: one of these values, or else the index of a part. */
 enum { FROM_HERE = 0xffff, FROM_NOBODY = 0xfffe, FROM_OPEN = 0xfffd, PARTS_MAX = 0xfff0 };
 
+struct cluster_scan;
 struct snapshot;
 
 struct gather {
@@ -53,6 +54,10 @@ struct gather {
     /* The state of a transaction that only reads, or NULL; snapshot/snapshot.h */
     struct snapshot *snapshot;
     void (*free_snapshot)(struct snapshot *snapshot);
+    /* The same for SCAN, KEYS, DBSIZE and RANDOMKEY; cluster_scan/cluster_scan.h */
+    struct cluster_scan *scan;
+    void (*free_scan)(struct cluster_scan *scan);
+    size_t scan_bytes;
     uint32_t under_way;
     uint32_t failures; /* how many calls have ended without a reply */
     struct ask **parts;

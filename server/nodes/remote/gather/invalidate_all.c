@@ -51,6 +51,14 @@ static span pause_of(const struct exec *x, const struct gather *g)
     return (span){MAX(MIN(ms, left_ms / 2), LOOK_AGAIN_MS)};
 }
 
+void everywhere_repeat(struct exec *x, struct gather *g, struct ask *p)
+{
+    gather_again(p);
+    p->is_poll = true;
+    g->again = after(x->steady, pause_of(x, g));
+    g->version = x->worker->routes.routes->version;
+}
+
 /* Members with a different answer are asked again, after a pause. */
 static void compare(struct exec *x, struct gather *g)
 {
@@ -59,12 +67,8 @@ static void compare(struct exec *x, struct gather *g)
     for (uint32_t i = 0; i < g->parts_len; i++) {
         struct ask *p = g->parts[i];
 
-        if (p->state != ASK_ANSWERED || agrees(p, members))
-            continue;
-        gather_again(p);
-        p->is_poll = true;
-        g->again = after(x->steady, pause_of(x, g));
-        g->version = x->worker->routes.routes->version;
+        if (p->state == ASK_ANSWERED && !agrees(p, members))
+            everywhere_repeat(x, g, p);
     }
 }
 

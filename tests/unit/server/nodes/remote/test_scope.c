@@ -12,6 +12,7 @@
 #include "server/nodes/control/routes.h"
 #include "server/nodes/locations/joint_keys.h"
 #include "server/nodes/remote/ask/key_places.h"
+#include "server/nodes/cluster_scan/cursor.h"
 #include "server/nodes/remote/gather/everywhere.h"
 #include "server/nodes/remote/redirect.h"
 
@@ -87,6 +88,10 @@ static void test_scan_continues_when_a_node_leaves(void **state)
     /* A node that has joined before the current position is not scanned. */
     assert_int_equal(scan_member(before, scan_next(now, 1, 9), &at), 2);
     assert_int_equal(at, 9);
+    /* An old node has joined during a cluster scan: the SCAN starts again, and does not end. */
+    assert_int_equal(scan_member(before, cursor_pack(&(struct cursor){.token = CURSOR_TOKEN_MIN}) | 3, &at),
+                     0);
+    assert_int_equal(at, 0);
     view_unpin(&before);
     view_unpin(&now);
 }
