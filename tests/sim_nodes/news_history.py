@@ -7,13 +7,14 @@ Its outcome is REFUSED if the node has closed the connection.
 (1) A message arrives at most once, and only if it was sent.
 (2) It arrives if it was sent during the stay. A fault may delay it, but no later message of its publisher arrives without it.
 (3) It arrives before all messages that were sent after its reply, and before the later ones of its publisher.
-(4) Only a fault, a join or a stop may close the connection.
+(4) Only a fault, a join or a stop may close the connection. If a fault hides the end of a stop, this happens later.
 (5) PUBLISH counts each subscriber that must get the message, once the nodes have recovered from a fault."""
 from history import OK, REFUSED, Violation
 from job_history import is_upset
 
 PUBLISH = "PUBLISH"
 TRAVELS = 1  # seconds without a fault in which a message, a subscription or the news of a loss reaches all nodes
+AWAITS_END = 13  # seconds for which a node waits for the last messages of one that has left: shutdown-timeout, and 3 more
 RECOVERS = 11  # seconds after which a node has checked that the others still have its counts
 
 
@@ -50,7 +51,8 @@ def check(sent, stay, faults=(), moves=()):
         if o.outcome == OK and o.begin > stay.begin and o.value not in arrived:
             if is_calm_once(faults, o.end, stay.end) or o.kind == PUBLISH and last_of.get(o.connection, o).value > o.value:
                 found.append(Violation(stay.key, "a message did not arrive", [o, brief]))
-    if stay.outcome == REFUSED and not is_upset([*faults, *moves], stay.end - TRAVELS, stay.end + TRAVELS):
+    unheard_stops = [(first, last + AWAITS_END) for first, last in faults if is_upset(moves, first, last)]
+    if stay.outcome == REFUSED and not is_upset([*faults, *moves, *unheard_stops], stay.end - TRAVELS, stay.end + TRAVELS):
         found.append(Violation(stay.key, "a healthy subscriber was disconnected", [brief]))
     return found
 

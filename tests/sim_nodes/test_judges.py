@@ -121,6 +121,8 @@ class News(Judge):
         stay = op("SUBSCRIBE", 0, [], REFUSED, length=20)
         self.finds("a healthy subscriber was disconnected", news_history.check([], stay, [(3, 5)]))
         self.finds(None, news_history.check([], stay, [(19, 25)]))
+        self.finds("a healthy subscriber was disconnected", news_history.check([], stay, [(5, 10)], [(2, 4)]))
+        self.finds(None, news_history.check([], stay, [(5, 10)], [(4, 6)]))
 
 
 class Writes(Judge):
