@@ -28,8 +28,8 @@ def _lock_range() -> range:
 
 
 def _is_free(port: int) -> bool:
+    """Lingering connections count, because a new node would take them for those of its predecessor."""
     with socket.socket() as probe:
-        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         try:
             probe.bind(("127.0.0.1", port))
         except OSError:

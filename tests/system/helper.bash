@@ -171,7 +171,7 @@ are_free() # FIRST LAST
     local port
 
     for ((port = $1; port <= $2; port++)); do
-        ! : 2>/dev/null <>"/dev/tcp/127.0.0.1/$port" || return 1
+        [[ ${lingering:-} != *":$port "* ]] && ! : 2>/dev/null <>"/dev/tcp/127.0.0.1/$port" || return 1
     done
 }
 
@@ -193,8 +193,10 @@ go_inside()
 # to the file with the log, which is printed if the test fails.
 start_node()
 {
-    local tries
+    local tries lingering=
 
+    # A node with a rule would take the connections of an earlier test for those of its predecessor.
+    [[ $* != *--herd-protect* ]] || lingering=$(ss -Htan "sport >= :$FIRST_PORT and sport < :$((FIRST_PORT + PORTS_EACH))")
     for tries in 1 2 3; do
         choose_port PORT
         choose_port MC_PORT
