@@ -13,4 +13,13 @@ static inline void atomic_max(_Atomic uint64_t *number, uint64_t value)
         continue;
 }
 
+/* The same for a time. */
+static inline void atomic_max_ms(_Atomic int64_t *ms, int64_t value)
+{
+    int64_t seen = atomic_load(ms);
+
+    while (seen < value && !atomic_compare_exchange_weak(ms, &seen, value))
+        continue;
+}
+
 #endif

@@ -1,5 +1,7 @@
 #include "server/herd/known_key.h"
 
+#include <sys/param.h>
+
 #include "server/core/hooks.h"
 #include "server/herd/places.h"
 #include "server/herd/protect.h"
@@ -73,25 +75,6 @@ int64_t known_max_wait_ms(const struct exec *x, const struct herd_rule *rule)
     return rule == NULL || (is_hasty && !rule->names_park) ? ms : rule->park_ms;
 }
 
-static int64_t lease_ms(struct exec *x, const struct known *k)
-{
-    return k->rule != NULL && k->rule->lease_ms > 0 ? k->rule->lease_ms : herd_lease_for(x, k->prefix);
-}
-
-static int64_t lost_ms(const struct exec *x, int64_t lease)
-{
-    int64_t ms = min_i64(lease * FETCHING_LOST_AFTER, option_live(x->options, lease_max_ms));
-
-    return ms > LOST_MIN_MS ? ms : LOST_MIN_MS;
-}
-
-int64_t protect_lost_ms(struct exec *x, struct slice name)
-{
-    struct known k = {.rule = known_rule(x->server, name), .prefix = herd_prefix(x, name)};
-
-    return lost_ms(x, lease_ms(x, &k));
-}
-
 void known_wait_longer(struct fetching_by *by, int64_t ms)
 {
     by->late.ms = ms > by->late.ms ? ms : by->late.ms;
@@ -144,7 +127,8 @@ struct fetching_by known_fetch(struct exec *x, const struct key *key, const stru
     const struct herd_rule *rule = k->rule;
     const struct fill_profile *fill_profile = &k->fill_profile;
     int64_t max_wait = known_max_wait_ms(x, rule);
-    int64_t lease = lease_ms(x, k);
+    int64_t lease = rule != NULL && rule->lease_ms > 0 ? rule->lease_ms : herd_lease_for(x, k->prefix);
+    int64_t longest_ms = option_live(x->options, lease_max_ms);
     int64_t brief = (int64_t)fill_profile->took_ms * 2 + LATE_MIN_MS;
 
     if (brief < LATE_UNKNOWN_MS && (!fill_profile->filled || fill_profile->took_ms == 0))
@@ -164,8 +148,8 @@ struct fetching_by known_fetch(struct exec *x, const struct key *key, const stru
                              .first = fill_profile->filled ? FIRST : FIRST_UNKNOWN,
                              .late = {brief},
                              .brief = {brief},
-                             .lost_after = {lost_ms(x, lease)},
-                             .longest = {option_live(x->options, lease_max_ms)},
+                             .lost_after = {MAX(LOST_MIN_MS, MIN(lease * FETCHING_LOST_AFTER, longest_ms))},
+                             .longest = {longest_ms},
                              .took = {fill_profile->measured ? fill_profile->took_ms : 0},
                              .teaches = !fill_profile->busy,
                              .max_wait = {rule != NULL || fill_profile->filled

@@ -15,14 +15,23 @@
 #include "server/herd/refresh.h"
 #include "server/store/eviction/keep_all.h"
 
-static bool lacks_records(const struct exec *x)
+/* Returns true if the value may be older than a delete, although the node has no record of its miss. */
+static bool lacks_record(const struct exec *x, const struct fetching_by *by)
 {
-    return loads_are_unknown(x->worker) || x->steady.ms < x->server->herd->fetching->restarted_until_ms;
+    struct fetching *f = x->server->herd->fetching;
+    int64_t dropped_ms;
+
+    if (loads_are_unknown(x->worker) || !loads_may_be_unreported(x->worker))
+        return loads_are_unknown(x->worker);
+    dropped_ms = MAX(f->flushed_ms, by->dropped != 0 ? store_drop_time(x->store, by->dropped).ms : 0);
+    return recent_keys_has(&f->deleted, by->key, by->now, by->longest) ||
+           by->now.ms < dropped_ms + by->longest.ms;
 }
 
 bool protect_has_missed(const struct exec *x, const struct key *key)
 {
-    return protect_was_missed_elsewhere(x) || open_misses_has(x->worker, key->hash) || lacks_records(x) ||
+    return protect_was_missed_elsewhere(x) || open_misses_has(x->worker, key->hash) ||
+           loads_are_unknown(x->worker) || loads_may_be_unreported(x->worker) ||
            misses_find(misses_owner(x->session, x->asked), key->hash, places_owner(x)) != NULL;
 }
 
@@ -40,7 +49,7 @@ static bool seems_counted(const struct fetching *f, const struct fetching_by *by
 {
     if (!v->ends_fetch)
         return by->own == OWN_FRESH;
-    if (fetching_is_shared(f, by))
+    if (by->was_shared)
         return by->own == OWN_UNKNOWN || by->now.ms < f->forgotten->all_deleted_until_ms ||
                since(uncounted_until, by->now).ms <= by->longest.ms - by->lost_after.ms;
     /* Readers may also wait for the value of a connection that looks like a writer's. */
@@ -57,7 +66,7 @@ static enum stale_verdict judge_uncounted(const struct exec *x, const struct fet
     bool has_rule = by->own != OWN_UNKNOWN;
 
     if (load.until.ms == 0 || !(load.is_deleted || fetching_was_dropped(by, load.drops)))
-        return has_rule && lacks_records(x) ? VALUE_PROBATION : VALUE_STORE;
+        return has_rule && lacks_record(x, by) ? VALUE_PROBATION : VALUE_STORE;
     if (!has_rule && (how != PROTECT_WHOLE || by->limited))
         return VALUE_STORE;
     return how != PROTECT_WHOLE || seems_counted(x->server->herd->fetching, by, v, load.until)
@@ -187,7 +196,7 @@ static struct fetching_value judge(struct exec *x, const struct store_edit *edit
     by->is_value = true;
     by->partial = how == PROTECT_PART;
     by->adds_fields = k->rule != NULL && by->partial && edit->found && state_exists(edit->state) &&
-                      (by->own != OWN_FRESH || fetching_is_shared(f, by));
+                      (by->own != OWN_FRESH || by->was_shared);
     by->may_be_uncounted = k->rule != NULL && (uncounted.until.ms != 0 || loads_are_unknown(x->worker));
     by->serves_many = (marks & POOLS_SHARED) || (marks != 0 && by->pooled);
     by->waiting = waiters_count(x->server->herd->waiters, by->key, edit->key.db);
@@ -229,8 +238,8 @@ enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, str
         return PROTECT_IN_TIME;
     struct fetching_by by = known_fetch(x, &edit->key, value != NULL ? value->tags : NULL, &k);
     bool own = k.rule != NULL && take_miss(x, &edit->key, &by, &miss);
-    bool is_shared = fetching_is_shared(h->fetching, &by);
 
+    by.was_shared = fetching_is_shared(h->fetching, &by);
     by.replaces = edit->found && !is_there;
     struct fetching_value v =
         judge(x, edit, &k, &by, value != NULL && value->tail.len == 0 ? value->head : (struct slice){0}, how);
@@ -263,12 +272,12 @@ enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, str
         put_on_probation(edit, value, &by);
     /* In a pool, a reload of single fields looks like a write, and could undo a real one. */
     if (accepts && how != PROTECT_CONDITIONAL &&
-        !(by.partial && k.rule != NULL && (is_shared || v.sample.reread || v.sample.unmatched)) &&
+        !(by.partial && k.rule != NULL && (by.was_shared || v.sample.reread || v.sample.unmatched)) &&
         !(edit->found && state_exists(edit->state)) && may_be_loaded(h->fetching, &by, &v))
         v.spare += reload_choose(x, &edit->key, &k, &by, &v);
     /* Except in a pool, the holder of a lock has missed the key twice over this connection. */
     if (own && !miss.several &&
-        (!is_shared || (pools_marks(h->fetching->pools, by.client) & POOLS_MULTIPLEXED)))
+        (!by.was_shared || (pools_marks(h->fetching->pools, by.client) & POOLS_MULTIPLEXED)))
         v.spare = 0;
     if (k.rule != NULL && v.ends_fetch)
         fill_profiles_note_sign(h->fill_profiles, k.prefix, &v, by.now);

@@ -90,7 +90,6 @@ void miss_add(const struct worker *w, struct miss *at, const struct miss *miss)
         return;
     }
     *at = *miss;
-    at->old_at = before.moved != miss->moved ? before.at : before.old_at;
     at->streak = before.streak + 1;
     at->first_at = before.first_at;
     at->count = before.count + 1;

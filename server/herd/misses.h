@@ -18,7 +18,6 @@ struct miss {
     uint64_t client; /* places_owner() */
     uint64_t when;   /* fetching_time() */
     instant at, first_at;
-    instant old_at; /* the latest miss before the key moved; 0: there is none */
     instant lapses; /* if `streak` is 0: until when the value of another thread is expected */
     uint32_t moved; /* how often the key had moved to another node, as far as this node knew */
     uint32_t count;

@@ -80,9 +80,6 @@ void protect_missed_quietly(struct exec *x, const struct key *key);
 /* Returns true if the key has a rule, and a client is loading it without having asked for a lease. */
 bool protect_is_loaded(struct exec *x, const struct key *key);
 
-/* Returns after how long a fetch of such a key counts as lost. */
-int64_t protect_lost_ms(struct exec *x, struct slice name);
-
 /* Call this after a request that has waited. Returns true if its reply must not be sent, because the client
  * would then load the value, although too many clients do so already. The caller then removes the reply, and
  * sends the error PROTECT_TURNED_AWAY instead. */
@@ -208,7 +205,7 @@ static inline void protect_deleted(struct exec *x, const struct store_edit *edit
     struct fetching *fetching = protect_fetching(x);
 
     store_edit_deleted(edit);
-    if (fetching != NULL && !copy)
+    if (fetching != NULL && (!copy || protect_has_rule(x, key_slice(&edit->key))))
         recent_keys_note(&fetching->deleted, edit->key.hash, x->steady);
     if (fetching != NULL && protect_on(x))
         protect_note_delete(x, &edit->key);

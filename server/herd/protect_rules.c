@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "server/base/gate.h"
+#include "server/herd/moves/moving_loads.h"
 #include "server/herd/open_misses.h"
 #include "server/nodes/control/routes.h"
 #include "server/herd/herd_inside.h"
@@ -197,6 +198,7 @@ void protect_tick(struct server *server, instant steady)
 
     update_limits(server, steady);
     follow_lease_max(server);
+    loads_follow_members(server, steady);
     open_misses_tidy(server->herd->open_misses,
                      after(steady, (span){-option_live(&server->options, lease_max_ms)}));
     advice_log(&server->herd->advice);

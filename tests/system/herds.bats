@@ -217,8 +217,7 @@ stat()
 }
 
 @test "gat and get of two keys change and count nothing while they wait for the second key" {
-    start_node --lease-max-ms 600000
-    cli CONFIG SET herd-protect 'page:* park 600000 lease 600000' # a node that starts with it may shorten the first TTLs
+    start_node --herd-protect 'page:* park 600000 lease 600000' --lease-max-ms 600000
     cli SET page:a A EX 1000
     memcache 'stats detail on'
     load_begins
@@ -455,4 +454,8 @@ learned_lease()
     [ "$(cli TTL page:1)" -gt 0 ]
     [ "$(cli TTL page:1)" -le 600 ]
     is -1 cli TTL session:1
+    # That value may not have been the one of the new miss, so this miss still counts.
+    cli DEL page:1
+    cli SET page:1 old
+    is 0 cli EXISTS page:1
 }

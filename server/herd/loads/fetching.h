@@ -47,6 +47,8 @@ struct fetching {
     struct forgotten *forgotten;
     /* Until these times, values may come for loads that only another process knew; see moving_loads.h. */
     _Atomic int64_t lost_until_ms, unknown_until_ms, restarted_until_ms;
+    _Atomic bool lacks_member;
+    _Atomic int64_t flushed_ms;
     _Atomic uint64_t time, flushed; /* `time` counts the changes of keys with a rule */
     /* Keys share these places. A value may be refused for nothing if two other keys of its place change. */
     struct fetching_changes {
@@ -86,6 +88,7 @@ struct fetching_by {
     bool adds_fields;      /* and its miss may have brought other fields already */
     bool may_be_uncounted; /* it may answer a miss that the table does not count */
     bool serves_many;      /* several threads use its connection */
+    bool was_shared;       /* fetching_is_shared(), before this value has shown anything */
     enum fetching_own own;
     bool missed_twice; /* at least two of these misses came after the connection's last value */
     bool copies;       /* somebody has said that such values can be loaded again */
@@ -266,6 +269,7 @@ static inline bool fetching_has_changed(const struct fetching *fetching, uint64_
 static inline void fetching_flushed(struct fetching *fetching)
 {
     atomic_max(&fetching->flushed, ++fetching->time);
+    fetching->flushed_ms = clock_steady().ms;
     atomic_fetch_add_explicit(&fetching->flushes, 1, memory_order_release);
     forgotten_flushed(fetching->forgotten);
 }

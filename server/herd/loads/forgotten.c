@@ -1,5 +1,6 @@
 #include "server/herd/loads/forgotten.h"
 
+#include "server/base/atomic_max.h"
 #include "server/base/lock.h"
 
 static uint64_t bits_of(uint64_t key)
@@ -13,13 +14,6 @@ static bool is_earlier(uint32_t drops, uint32_t other)
     return (int32_t)(drops - other) < 0;
 }
 
-/* The caller holds the lock. */
-static void extend(_Atomic int64_t *until_ms, instant until)
-{
-    if (*until_ms < until.ms)
-        *until_ms = until.ms;
-}
-
 /* Makes a period cover one more load. If the period is over, it begins with an empty filter. */
 static void widen(struct forgotten *f, unsigned period, struct forgotten_load load, instant now)
 {
@@ -31,8 +25,8 @@ static void widen(struct forgotten *f, unsigned period, struct forgotten_load lo
         atomic_store_explicit(&f->words[i][period], 0, memory_order_relaxed);
     if (is_over || is_earlier(load.drops, p->drops))
         p->drops = load.drops;
-    extend(&p->until_ms, load.until);
-    extend(&f->until_ms, load.until);
+    atomic_max_ms(&p->until_ms, load.until.ms);
+    atomic_max_ms(&f->until_ms, load.until.ms);
 }
 
 static void add_delete(struct forgotten *f, uint64_t key, instant until)
@@ -45,9 +39,9 @@ static void add_delete(struct forgotten *f, uint64_t key, instant until)
             place = d;
     }
     if (place->key != key)
-        extend(&f->all_deleted_until_ms, (instant){place->until_ms});
+        atomic_max_ms(&f->all_deleted_until_ms, place->until_ms);
     place->key = key;
-    extend(&place->until_ms, until);
+    atomic_max_ms(&place->until_ms, until.ms);
 }
 
 static bool has_delete(const struct forgotten *f, uint64_t key, instant now)
@@ -108,5 +102,5 @@ void forgotten_deleted(struct forgotten *f, uint64_t key, instant now)
 void forgotten_flushed(struct forgotten *f)
 {
     LOCKED(&f->lock);
-    extend(&f->all_deleted_until_ms, (instant){f->until_ms});
+    atomic_max_ms(&f->all_deleted_until_ms, f->until_ms);
 }

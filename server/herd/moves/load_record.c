@@ -3,7 +3,7 @@
 #include <sys/param.h>
 
 /* One list of fields serves both directions. Each function either writes its argument and returns it, or
- * returns what it has read. */
+ * returns what it has read. The unused bytes are the guesses of 0.4.0. */
 struct codec {
     uint8_t *to; /* NULL: it reads */
     struct slice from;
@@ -58,7 +58,6 @@ static instant time_at(struct codec *c, instant value)
     return (instant){age_ms != INT32_MIN ? c->moment.now.ms - age_ms : 0};
 }
 
-/* The unused bytes are the guesses of 0.4.0. */
 static void guard_fields(struct codec *c, struct stale_guard *g)
 {
     g->first_ms = time_ms(c, g->first_ms);
@@ -127,7 +126,7 @@ static void miss_fields(struct codec *c, struct miss *m)
     m->client = number(c, m->client, 8);
     m->at = time_at(c, m->at);
     m->first_at = time_at(c, m->first_at);
-    m->old_at = time_at(c, m->old_at);
+    time_at(c, (instant){0});
     m->lapses = time_at(c, m->lapses);
     u32(c, 1); /* so that 0.4.0 compares the time of the miss with its drops */
     m->count = u32(c, m->count);

@@ -9,6 +9,7 @@
 #include "server/herd/moves/load_record.h"
 #include "server/herd/open_misses.h"
 #include "server/herd/protect.h"
+#include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
 #include "server/store/eviction/keep_all.h"
 
@@ -29,13 +30,6 @@ static span longest_load(const struct worker *w)
 
 /* ---- loads of which nothing is known ---- */
 
-static void extend(_Atomic int64_t *until_ms, instant until)
-{
-    for (int64_t seen = *until_ms;
-         seen < until.ms && !atomic_compare_exchange_weak(until_ms, &seen, until.ms);)
-        ;
-}
-
 static struct forgotten_load unknown_load(const struct worker *w, const struct key *key, instant until)
 {
     return (struct forgotten_load){.until = until,
@@ -46,7 +40,10 @@ static struct forgotten_load unknown_load(const struct worker *w, const struct k
 void loads_note_delete(struct worker *w, const struct key *key, span ago)
 {
     struct followed *limits = store_followed(w->server->store);
+    struct fetching *f = protect_fetching(&w->exec);
 
+    if (f != NULL && protect_has_rule(&w->exec, key_slice(key)))
+        recent_keys_note(&f->deleted, key->hash, after(w->steady, (span){-ago.ms}));
     if (limits != NULL)
         followed_deleted_earlier(limits, key->db, key_slice(key), key->hash, ago, clock_items());
 }
@@ -66,48 +63,72 @@ void loads_note_unknown(struct worker *w)
     struct fetching *f = protect_fetching(&w->exec);
 
     if (f != NULL)
-        extend(&f->unknown_until_ms, after(w->steady, longest_load(w)));
+        atomic_max_ms(&f->unknown_until_ms, after(w->steady, longest_load(w)).ms);
 }
 
-/* While a node was stalled or cut off, the others may have answered reads of its keys with a miss. */
-bool loads_are_unknown(const struct worker *w)
+/* While this node was stalled, the others may have answered reads of its keys with a miss. */
+static int64_t unknown_until_ms(const struct worker *w)
 {
     const struct server *s = w->server;
     const struct fetching *f = s->herd->fetching;
-    bool was_stalled = s->stall_until_ms - s->stall_from_ms >= option_live(&s->options, cluster_hold_ms);
-    int64_t absent_ms = MAX(was_stalled ? s->stall_until_ms : 0, s->found_mute_ms);
+    bool was_stalled = s->stall_until_ms != 0 && routes_of_several(w->routes.routes) &&
+                       s->stall_until_ms - s->stall_from_ms >= option_live(&s->options, cluster_hold_ms);
 
-    return w->steady.ms < f->unknown_until_ms || (absent_ms != 0 && routes_of_several(w->routes.routes) &&
-                                                  w->steady.ms < absent_ms + longest_load(w).ms);
+    return MAX(MAX(f->unknown_until_ms, f->restarted_until_ms),
+               was_stalled ? s->stall_until_ms + longest_load(w).ms : 0);
 }
 
-/* Returns true if this node gets its first slots without a donor, although the cluster is not new. Then their
- * holder has failed before this node could see it. */
-static bool replaces_failed_node(const struct routes *r)
+bool loads_are_unknown(const struct worker *w)
 {
-    enum { TOGETHER_S = 2 };
-    bool has_elder = false, lacks_donor = false;
+    return w->steady.ms < unknown_until_ms(w);
+}
 
-    for (uint16_t i = 0; r->self != NOBODY && i < r->view->member_count; i++)
-        has_elder |=
-            routes_boots(&r->view->members[i]) + TOGETHER_S < routes_boots(&r->view->members[r->self]);
-    for (unsigned g = 0; g < r->view->rules.granules; g++)
-        lacks_donor |= r->holders[g] == ROUTE_HERE && r->source[g] == NOBODY;
-    return has_elder && lacks_donor;
+bool loads_may_be_unreported(const struct worker *w)
+{
+    int64_t mute_ms = w->server->found_mute_ms;
+
+    return w->server->herd->fetching->lacks_member ||
+           (mute_ms != 0 && w->steady.ms < mute_ms + longest_load(w).ms);
+}
+
+/* A value without a counted miss may have been taken for another one, so the counts are wrong afterwards. */
+void loads_follow_members(struct server *server, instant steady)
+{
+    struct fetching *f = server->herd_fetching;
+    struct control_status status;
+
+    if (f == NULL || server->control == NULL)
+        return;
+    control_status(server->control, &status);
+    if (f->lacks_member != (status.members[MEMBER_DEAD] > 0))
+        atomic_max_ms(&f->unknown_until_ms, forgotten_deadline(f->forgotten, steady).ms);
+    f->lacks_member = status.members[MEMBER_DEAD] > 0;
 }
 
 void loads_follow_routes(struct server *server, const struct routes *before, const struct routes *next)
 {
+    enum { TOGETHER_S = 2 };
     struct fetching *f = atomic_load_explicit(&server->herd_fetching, memory_order_acquire);
+    const struct view_member *members = next->view->members;
+    bool is_first = !routes_have_more(before, NULL), has_elder = false, lacks_donor = false;
 
     if (next->self != NOBODY)
-        server->herd->node = node_id_mark(&next->view->members[next->self].id);
-    if (!routes_have_more(before, NULL)) {
+        server->herd->node = node_id_mark(&members[next->self].id);
+    if (is_first)
         server->herd->serves_since_ms = clock_steady().ms;
-        if (f != NULL && replaces_failed_node(next))
-            extend(&f->unknown_until_ms, forgotten_deadline(f->forgotten, clock_steady()));
-    }
-    if (f != NULL && next->failed_at.ms != 0)
+    if (f == NULL || next->self == NOBODY)
+        return;
+    for (uint16_t i = 0; i < next->view->member_count; i++)
+        has_elder |= routes_boots(&members[i]) + TOGETHER_S < routes_boots(&members[next->self]);
+    for (unsigned g = 0; is_first && g < next->view->rules.granules; g++)
+        lacks_donor |= next->holders[g] == ROUTE_HERE && next->source[g] == NOBODY;
+    /* A node that joins gets the records from its donors, unless they have failed before it could see them.
+     */
+    if (has_elder && lacks_donor)
+        atomic_max_ms(&f->unknown_until_ms, forgotten_deadline(f->forgotten, clock_steady()).ms);
+    if (has_elder)
+        f->restarted_until_ms = 0;
+    if (next->failed_at.ms != 0)
         f->lost_until_ms = forgotten_deadline(f->forgotten, next->failed_at).ms;
 }
 
@@ -139,10 +160,14 @@ static void give_delete(const struct moving_key *m)
 {
     const struct followed *limits = store_followed(m->worker->server->store);
     const struct key *key = m->key;
-    span ago;
+    span ago = {-1};
 
-    if (limits != NULL &&
-        followed_was_deleted(limits, key->db, key_slice(key), key->hash, clock_items(), &ago))
+    if (m->fetching != NULL && loads_may_be_unreported(m->worker) &&
+        protect_has_rule(&m->worker->exec, key_slice(key)) &&
+        recent_keys_has(&m->fetching->deleted, key->hash, m->moment.now, longest_load(m->worker)))
+        ago.ms = recent_keys_age_ms(&m->fetching->deleted, key->hash, m->moment.now);
+    if (ago.ms >= 0 || (limits != NULL && followed_was_deleted(limits, key->db, key_slice(key), key->hash,
+                                                               clock_items(), &ago)))
         put(m, &(struct load_entry){.kind = LOAD_DELETE, .ms_ago = (uint32_t)ago.ms});
 }
 
@@ -200,11 +225,17 @@ static void give_forgotten(const struct moving_key *m)
         put(m, &(struct load_entry){.kind = LOAD_FORGOTTEN, .forgotten = load});
 }
 
-static void give_unknown(const struct moving_key *m)
+/* With a slot go keys that have no record of their own, although they are forgotten or were deleted. */
+static void give_unknown(const struct moving_key *m, bool with_slot)
 {
-    const struct fetching *f = m->fetching;
-    instant until = {MAX(fetching_forgets_copies_until(f).ms, MAX(f->unknown_until_ms, f->lost_until_ms))};
+    const struct worker *w = m->worker;
+    instant until = {unknown_until_ms(w)};
 
+    if (with_slot && loads_may_be_unreported(w))
+        until = after(m->moment.now, longest_load(w));
+    else if (with_slot)
+        until.ms =
+            MAX(until.ms, MAX(fetching_forgets_copies_until(m->fetching).ms, m->fetching->lost_until_ms));
     if (is_before(m->moment.now, until))
         put(m, &(struct load_entry){.kind = LOAD_UNKNOWN, .unknown_until = until});
 }
@@ -231,8 +262,8 @@ void loads_give(struct worker *w, const struct key *key, bool with_slot, struct 
         give_row(&m);
     open_misses_extract(w, key->hash, give_miss, &m);
     give_forgotten(&m);
-    if (with_slot && protect_on(&w->exec))
-        give_unknown(&m);
+    if (with_slot ? protect_on(&w->exec) : protect_has_rule(&w->exec, key_slice(key)))
+        give_unknown(&m, with_slot);
     give_stale_fill(&m);
 }
 
@@ -319,7 +350,7 @@ static void take_entry(struct moving_key *m, struct load_entry *entry)
     case LOAD_ROW: take_row(m, &entry->row); break;
     case LOAD_MISS: take_miss(m, entry); break;
     case LOAD_FORGOTTEN: take_forgotten(m, entry->forgotten); break;
-    case LOAD_UNKNOWN: extend(&m->fetching->unknown_until_ms, entry->unknown_until); break;
+    case LOAD_UNKNOWN: atomic_max_ms(&m->fetching->unknown_until_ms, entry->unknown_until.ms); break;
     case LOAD_STALE_FILL:
         recent_keys_note(&m->fetching->stale_fills, m->key->hash,
                          after(m->moment.now, (span){-(int64_t)entry->ms_ago}));

@@ -8,9 +8,11 @@
  * Where records are missing, no value is proven for lease-max-ms:
  *
  * - The keys of a failed node count as *forgotten* loads that a delete has overtaken (loads/forgotten.h),
- * also if they move again. So a value that answers no new miss is refused.
+ *   also if they move again. So a value that answers no new miss is refused.
  * - If the node cannot tell which keys lack a record, their loads are *unknown*, and all values with a rule
- * go on probation. */
+ *   go on probation.
+ * - A node that is cut off answers reads with misses that no holder counts. This can last for hours, so only
+ *   the values of recently deleted keys go on probation. */
 #ifndef CORRAL_MOVING_LOADS_H
 #define CORRAL_MOVING_LOADS_H
 
@@ -36,14 +38,18 @@ void loads_take(struct worker *w, const struct key *key, struct slice record, in
 void loads_note_lost(struct worker *w, const struct key *key);
 /* Call it if the donor is a node of 0.4.0, which forgets slow loads. */
 void loads_note_unknown(struct worker *w);
-/* Notes for max-age that the key was deleted at the donor. */
+/* Notes that the key was deleted at the donor. */
 void loads_note_delete(struct worker *w, const struct key *key, span ago);
 
+/* Worker 0 calls it regularly. */
+void loads_follow_members(struct server *server, instant steady);
 /* The control thread calls it before it publishes new routes. `before` may be NULL. */
 void loads_follow_routes(struct server *server, const struct routes *before, const struct routes *next);
 /* Returns the loads of the key that this node has forgotten, or that were lost with another node. */
 struct forgotten_load loads_uncounted(const struct worker *w, const struct key *key);
 /* Returns true if a value may come from an unknown load. */
 bool loads_are_unknown(const struct worker *w);
+/* Returns true if another node may be cut off. */
+bool loads_may_be_unreported(const struct worker *w);
 
 #endif

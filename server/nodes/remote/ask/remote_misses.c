@@ -40,18 +40,9 @@ bool remote_miss_begin(struct worker *w, struct session *s, const struct asked *
     return (c->flags & CMD_ASKS_LATE) && (missed->tally = herd_tally(w->server, key)) != NULL;
 }
 
-/* On a shared connection, a miss after the move does not show that the value belongs to it. */
-static bool may_be_older(struct worker *w, const struct miss *miss, struct slice key)
-{
-    const struct fetching *f = protect_fetching(&w->exec);
-
-    return miss->old_at.ms != 0 && f != NULL && (pools_marks(f->pools, miss->client) & POOLS_SHARED) &&
-           since(w->steady, miss->old_at).ms < protect_lost_ms(&w->exec, key);
-}
-
 static bool is_late(struct worker *w, const struct miss *miss, struct slice key)
 {
-    return (miss->moved != misses_moved(w, key) || may_be_older(w, miss, key)) &&
+    return miss->moved != misses_moved(w, key) &&
            is_before(w->steady, after(miss->at, (span){option_live(w->exec.options, lease_max_ms)}));
 }
 
