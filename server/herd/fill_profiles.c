@@ -6,8 +6,8 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "server/herd/bins.h"
 #include "server/herd/loads/fetching.h"
+#include "server/herd/rule_stats.h"
 
 enum {
     SETS = 256,
@@ -346,7 +346,7 @@ static uint32_t p99_of(const struct row *r, uint32_t seen)
     for (unsigned i = BINS; i-- > 0;) {
         passed += r->bins[i];
         if (passed > above)
-            return bin_top(i);
+            return (uint32_t)((stats_bucket_end(i) - 1) / BIN_SCALE);
     }
     return 0;
 }

@@ -2,16 +2,11 @@
 
 uint32_t tally_quantile(const _Atomic uint64_t *waits, unsigned percent)
 {
-    uint64_t bins[BINS], all = 0, passed = 0;
+    uint64_t bins[STATS_BUCKETS] = {0};
 
     for (unsigned i = 0; i < BINS; i++)
-        all += bins[i] = tally_get(&waits[i]);
-    for (unsigned i = 0; i < BINS; i++) {
-        passed += bins[i];
-        if (passed > 0 && passed * 100 >= all * percent)
-            return bin_top(i);
-    }
-    return 0;
+        bins[i] = tally_get(&waits[i]);
+    return (uint32_t)(stats_percentile(bins, percent) / BIN_SCALE);
 }
 
 void tally_reset(struct tally *t)

@@ -5,10 +5,12 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/param.h>
 
-#include "server/herd/bins.h"
+#include "server/core/stats/command_stats.h"
 
 enum { TALLY_GLOB_MAX = 256, TALLIES = 128 };
+enum { BINS = 88, BIN_SCALE = 4 }; /* the first buckets of command_stats.h, in quarters of a ms */
 
 struct tally {
     /* The pattern of the rule; "": this struct is free. Only changed while no thread uses the struct. */
@@ -40,9 +42,13 @@ static inline uint64_t tally_get(const _Atomic uint64_t *figure)
 {
     return atomic_load_explicit(figure, memory_order_relaxed);
 }
+static inline unsigned bin_of(int64_t ms)
+{
+    return MIN(stats_bucket((uint64_t)MAX(ms, 0) * BIN_SCALE), BINS - 1u);
+}
 static inline void tally_wait(_Atomic uint64_t *waits, int64_t ms)
 {
-    tally_add(&waits[bin_of(ms > 0 ? (ms < UINT32_MAX ? (uint32_t)ms : UINT32_MAX) : 0)], 1);
+    tally_add(&waits[bin_of(ms)], 1);
 }
 /* A few clients always disconnect for other reasons, for example in a deployment. */
 static inline bool tally_shows_timeouts(uint64_t disconnected, uint64_t waited)

@@ -18,7 +18,7 @@
 #include <pthread.h>
 
 #include "protocol/bytes.h"
-#include "server/herd/loads/recent_keys.h"
+#include "server/base/recent_keys.h"
 
 enum { OPEN_FILLS_SETS = 1024, OPEN_FILLS_WAYS = 16 };
 

@@ -27,7 +27,7 @@
 #include "server/herd/fill_profiles.h"
 #include "server/herd/loads/forgotten.h"
 #include "server/herd/loads/pools.h"
-#include "server/herd/loads/recent_keys.h"
+#include "server/base/recent_keys.h"
 
 enum {
     FETCHING_SETS = 4096,

@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <cmocka.h>
 
-#include "server/herd/bins.h"
 #include "server/herd/loads/fetching.h"
 #include "server/herd/fill_profiles.h"
 
@@ -268,20 +267,6 @@ static void note(const char *name, uint32_t ms, int times)
         fill_profiles_took(fill_profiles, prefix(name), ms, now);
 }
 
-static void each_time_is_in_the_right_bin(void **state)
-{
-    (void)state;
-    for (uint32_t ms = 0; ms < 1u << BINS_BITS; ms += 1 + ms / 100) {
-        unsigned bin = bin_of(ms);
-
-        assert_true(bin < BINS);
-        assert_true(bin_top(bin) >= ms);
-        assert_true(bin == 0 || bin_top(bin - 1) < ms);
-        assert_true(bin_top(bin) <= ms + ms / 4);
-    }
-    assert_int_equal(bin_of(UINT32_MAX), BINS - 1);
-}
-
 static void the_default_applies_until_enough_fills_are_known(void **state)
 {
     (void)state;
@@ -390,7 +375,6 @@ int main(void)
         cmocka_unit_test_setup_teardown(clients_that_look_twice_do_not_wait_for_themselves, setup, teardown),
         cmocka_unit_test_setup_teardown(new_kinds_are_tried, setup, teardown),
         cmocka_unit_test_setup_teardown(each_key_without_a_prefix_is_learned_separately, setup, teardown),
-        cmocka_unit_test_setup_teardown(each_time_is_in_the_right_bin, setup, teardown),
         cmocka_unit_test_setup_teardown(the_default_applies_until_enough_fills_are_known, setup, teardown),
         cmocka_unit_test_setup_teardown(slow_fills_count_at_once, setup, teardown),
         cmocka_unit_test_setup_teardown(a_lease_stays_within_the_limits, setup, teardown),

@@ -5,7 +5,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "server/herd/loads/recent_keys.h"
+#include "server/base/recent_keys.h"
 
 static struct recent_keys recent;
 
