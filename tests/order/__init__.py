@@ -1,0 +1,1 @@
+"""The judge of the order of requests. See README.md."""

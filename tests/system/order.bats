@@ -1,0 +1,14 @@
+#!/usr/bin/env bats
+# Tests the judge in tests/order. `make test-order` runs it for longer.
+
+setup() { load helper; }
+
+# bats test_tags=computes
+@test "the checker of the order finds planted anomalies, and accepts the histories of a sequential model" {
+    PYTHONPATH=$CORRAL_ROOT/tests python3 -B -m unittest order.test_checker
+}
+
+@test "the judge of the order finds nothing in Redis" {
+    needs redis-server
+    "$CORRAL_ROOT/tests/order/judge" --redis redis-server --forms all --requests 2000 3>&-
+}
