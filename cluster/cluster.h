@@ -333,6 +333,10 @@ bool cluster_hears_voters(const struct cluster *);
 bool cluster_heard_voters_since(const struct cluster *, int64_t at_us);
 /* Like cluster_hears_voters(), but also true if this node needs no leases, or the voters just changed. */
 bool cluster_has_quorum(const struct cluster *);
+/* Returns true if the members of the present view include a majority of the voters. */
+bool cluster_view_has_quorum(const struct cluster *);
+/* Returns true if only members of the present view have asked this node for leases during this time. */
+bool cluster_grants_only_to_members(const struct cluster *, int64_t span_us);
 /* Returns true if this node is the holder of some granule, but reaches no majority of the voters. It may have
  * lost them before its first lease. */
 bool cluster_is_stranded(const struct cluster *);

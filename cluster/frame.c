@@ -32,6 +32,7 @@ struct frames {
     uint8_t salt[8];
     uint64_t counter;
     uint8_t hash_key[crypto_shorthash_KEYBYTES];
+    uint32_t other_key;
     uint32_t sets; /* a power of two */
     struct sender *senders;
 };
@@ -134,9 +135,19 @@ static enum frame_verdict open_sealed(struct frames *f, const struct frame_strea
     if (crypto_aead_xchacha20poly1305_ietf_decrypt(out, &opened, NULL, frame.data + HEADER,
                                                    frame.len - HEADER, along, along_len, nonce, key) != 0)
         return FRAME_FORGED;
+    if (key != keyring_current(f->ring, &(uint32_t){0}))
+        f->other_key = (uint32_t)big_endian_get(frame.data + AT_KEY, 4);
     *len = (size_t)opened;
     memcpy(sender->bytes, frame.data + AT_SENDER, sizeof sender->bytes);
     return node_id_equals(sender, &f->self) ? FRAME_OURS : FRAME_GOOD;
+}
+
+uint32_t frames_take_other_key(struct frames *f)
+{
+    uint32_t id = f->other_key;
+
+    f->other_key = 0;
+    return id;
 }
 
 /* ---- datagrams: each is accepted once ------------------------------------- */

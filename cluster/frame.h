@@ -53,6 +53,9 @@ struct frames;
 struct frames *frames_new(const struct keyring *, const struct cluster_identity *, const struct node_id *self,
                           uint64_t counter, uint32_t senders);
 void frames_free(struct frames **);
+/* Returns the id of the last key, other than the one in use, with which a valid frame was sealed. Returns 0
+ * if there was none since the last call. */
+uint32_t frames_take_other_key(struct frames *);
 
 /* Writes content.len + FRAME_OVERHEAD bytes and returns their number. Returns 0 if there is no key. */
 size_t frame_seal(struct frames *, struct slice content, uint8_t *out);

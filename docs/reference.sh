@@ -61,7 +61,7 @@ options()
     cat <<'EOF'
 # Options
 
-[Set the options](INSTALL.md#configure-a-node) of `corrald` in a file, on the command line, or with `CONFIG SET`. Those marked *Restart* are read only at startup. See also [what happens at a limit](GUARANTEES.md#limits-for-clients).
+[Set the options](INSTALL.md#configure-a-node) of `corrald` in a file, on the command line, or with `CONFIG SET`. Those marked *Restart* are read only at startup. `CONFIG SET` changes [the whole cluster](CLUSTER.md#change-options-and-users), but *Local* options only at one node. Changes of *Saved* options survive restarts. See also [what happens at a limit](GUARANTEES.md#limits-for-clients).
 
 Sizes can end in `k`, `m`, `g` and `t` (powers of 1000), or in `kb`, `mb`, `gb` and `tb` (powers of 1024). `1.5GiB` works, too.
 
@@ -121,7 +121,7 @@ EOF
             if (f[1] == "SHARE")
                 takes = "a size or 0..100% of `maxmemory`"
             row[f[3]] = sprintf("`%s` |%s%s%s | %s%s", f[3], value == "" ? "" : " " value, takes == "" ? "" : value == "" ? " " : ", ", takes,
-                f[n - 1] ~ /LIVE/ ? "" : "*Restart.* ", plain(f[n]))
+                f[n - 1] !~ /LIVE/ ? "*Restart.* " : f[n - 1] ~ /LOCAL/ ? "*Local.* " : f[n - 1] ~ /SAVED/ ? "*Saved.* " : "", plain(f[n]))
             name[l] = f[3]
             if (f[n - 1] ~ /COMMON/)
                 first[++few] = f[3]

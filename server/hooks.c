@@ -215,6 +215,7 @@ static void before_routes(struct server *server, const struct routes *before, st
 {
     struct followed *followed = store_followed(server->store);
 
+    rule_news_follow(server, before, next);
     standby_before_routes(server, next);
     handover_before(server, before, next);
     standby_opens(server, next);

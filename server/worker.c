@@ -517,6 +517,8 @@ static void turn(struct worker *w, int n)
     withheld_note_seen(&w->exec, NULL);
     if (standby_may_delay(w->server))
         standby_update_mode(w->server, w->steady);
+    if (w->links != NULL && w->ticks_ms >= w->next_tick_ms)
+        rule_news_check_lease(w);
     loop_run(w->loop, n);
     if (w->shaking != NULL)
         handshakes_run(w);
@@ -536,8 +538,10 @@ static void turn(struct worker *w, int n)
     }
     if (__builtin_expect(option_live(w->exec.options, self_check), 0))
         check_all(w);
-    if (w->index == 0)
+    if (w->index == 0) {
         copy_check_turn(w);
+        rule_news_turn(w);
+    }
     w->journal_busy = journal_turn(w);
 }
 
@@ -545,14 +549,13 @@ static void turn(struct worker *w, int n)
 static void last_turn(struct worker *w, int n)
 {
     turn(w, n);
-    if (w->server->standby != NULL) {
-        if (w->ticks_ms >= w->next_tick_ms) {
-            w->next_tick_ms = w->ticks_ms + DRAIN_WAIT_MS;
+    if (w->ticks_ms >= w->next_tick_ms) {
+        w->next_tick_ms = w->ticks_ms + DRAIN_WAIT_MS;
+        if (w->server->standby != NULL)
             standby_tick(w);
-        }
-        if (standby_turn(w))
-            worker_wake(w);
     }
+    if (w->server->standby != NULL && standby_turn(w))
+        worker_wake(w);
     push_flush(w);
     if (push_waits(w) || withheld_are_due(w) || has_streams_to_send(w))
         worker_wake(w);

@@ -521,6 +521,8 @@ bool leases_message(struct cluster *c, const struct message_sender *from, struct
     case GRANT_ASK:
     case GRANT_TAKE_OVER:
     case GRANT_WITHDRAW:
+        if (!view_lives(c->state.view, view_find(c->state.view, &from->id)))
+            c->leases->outsider_asked_us = cluster_now(c);
         if (leases_answer(c, &from->address, &m, &w, room))
             c->out.send_datagram(c->out.ctx, &from->address, grant_written(&w));
         if (m.list != c->leases->list)

@@ -31,6 +31,27 @@ bool cluster_heard_voters_since(const struct cluster *c, int64_t asked_us)
     return voters_are_enough(&c->leases->terms.sets, voters);
 }
 
+bool cluster_view_has_quorum(const struct cluster *c)
+{
+    uint32_t voters = 0;
+
+    if (!leases_are_used(c))
+        return false;
+    for (unsigned s = 0; s < c->leases->record.count; s++) {
+        const struct record *r = leases_who_has(c, s);
+
+        voters |= (uint32_t)(r != NULL && view_lives(c->state.view, view_find(c->state.view, &r->id))) << s;
+    }
+    return voters_are_enough(&c->leases->terms.sets, voters);
+}
+
+bool cluster_grants_only_to_members(const struct cluster *c, int64_t span_us)
+{
+    int64_t from_us = cluster_now(c) - span_us;
+
+    return leases_are_used(c) && c->members_us <= from_us && c->leases->outsider_asked_us <= from_us;
+}
+
 /* ---- after a loss of the majority ---- */
 
 /* A voter stops vouching for a holder when it grants the granule to another node. So a node that reaches no

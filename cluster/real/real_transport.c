@@ -220,3 +220,8 @@ void real_transport_turn(struct real_transport *rt, int limit_ms)
     rt->in_turn = false;
     real_arm(rt);
 }
+
+uint32_t real_transport_take_other_key(struct real_transport *rt)
+{
+    return frames_take_other_key(rt->frames);
+}

@@ -80,4 +80,7 @@ void real_transport_hurry_seeds(struct real_transport *, bool hurries);
  * to `out`. */
 unsigned real_transport_seed(struct real_transport *, size_t name, bool v4, struct address *out);
 
+/* See frames_take_other_key(). */
+uint32_t real_transport_take_other_key(struct real_transport *);
+
 #endif

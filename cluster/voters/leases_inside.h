@@ -100,6 +100,7 @@ struct leases {
     bool first; /* this node was alone, and other nodes get no keys from it before it needs leases */
     bool has_heard_quorum;
     struct quorum_outage outage;
+    int64_t outsider_asked_us;       /* the last question of a node that is not in the view */
     bool has_quorum;                 /* in this round; see wait_note_quorum() */
     int64_t until_us[GRANULES_MAX];  /* for each granule; see the hook `leased` */
     uint32_t items_id[GRANULES_MAX]; /* the values that were published last */

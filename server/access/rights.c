@@ -21,6 +21,37 @@ static bool same_hash(const struct password_hash *a, const struct password_hash 
     return sodium_memcmp(a->text, b->text, PASSWORD_HASH_LEN) == 0;
 }
 
+bool password_is_hashed(struct slice password)
+{
+    bool is = password.len == HASHED_PASSWORD_MAX - 1 &&
+              slice_begins_with(password, slice_of(HASHED_PASSWORD_PREFIX));
+
+    for (size_t i = strlen(HASHED_PASSWORD_PREFIX); is && i < password.len; i++)
+        is = memchr("0123456789abcdef", password.data[i], 16) != NULL;
+    return is;
+}
+
+const char *password_hashed(struct slice password, char text[HASHED_PASSWORD_MAX])
+{
+    if (password_is_hashed(password))
+        snprintf(text, HASHED_PASSWORD_MAX, "%.*s", HASHED_PASSWORD_MAX - 1, (const char *)password.data);
+    else
+        snprintf(text, HASHED_PASSWORD_MAX, HASHED_PASSWORD_PREFIX "%s", hash_of(password).text);
+    return text;
+}
+
+bool rights_revoke_login(const struct rights *before, const struct rights *after)
+{
+    unsigned stay = 0;
+
+    for (unsigned i = 0; i < before->passwords_len; i++) {
+        for (unsigned k = 0; k < after->passwords_len; k++)
+            stay += same_hash(&before->passwords[i], &after->passwords[k]);
+    }
+    return before->on &&
+           (!after->on || (!after->no_password && (before->no_password || stay < before->passwords_len)));
+}
+
 /* Reads ">password" or "<password", or "#hash" or "!hash". */
 static enum rule_error read_password(struct slice rule, struct password_hash *hash)
 {

@@ -13,6 +13,13 @@ struct password_hash {
     char text[PASSWORD_HASH_LEN + 1];
 };
 
+/* An option may have a password in this form, which is how a node saves it: "sha256:" and the hash. Writes
+ * that form of a password, and returns `text`. If the password has this form already, it stays as it is. */
+#define HASHED_PASSWORD_PREFIX "sha256:"
+enum { HASHED_PASSWORD_MAX = sizeof HASHED_PASSWORD_PREFIX + PASSWORD_HASH_LEN };
+const char *password_hashed(struct slice password, char text[HASHED_PASSWORD_MAX]);
+bool password_is_hashed(struct slice password);
+
 struct rights {
     bool on;          /* the user may log in */
     bool no_password; /* every password is accepted */
@@ -41,6 +48,8 @@ void rights_free(struct rights **rights);
 /* Returns true if the user may log in with this password. A wrong password takes as long as the right one, so
  * that the time tells an attacker nothing. */
 bool rights_open(const struct rights *rights, struct slice password);
+/* Returns true if some login that `before` accepts is refused by `after`. */
+bool rights_revoke_login(const struct rights *before, const struct rights *after);
 /* Checks a request. A single selector must allow all of it. If none does, *word is the refused word that the
  * error message should name: see selector_check(). */
 enum access rights_check(const struct rights *rights, const struct request_rights *request, uint32_t *word);

@@ -227,27 +227,43 @@ bool users_change(struct users *users, struct slice name, const struct slice *ru
     return false;
 }
 
-bool users_set_password(struct users *users, struct slice password)
+bool users_replace(struct users *users, struct slice name, const char *text, bool is_late)
 {
-    char rule[1024], err[16];
-    struct slice words[] = {slice_of("resetpass"), {0}};
+    struct user *user = users_find(users, name);
+    struct rights_error err;
     struct rights *rights;
 
-    if (password.len + 1 > sizeof rule)
+    if (text[0] == '\0')
+        return !slice_equals(name, slice_of(DEFAULT_NAME)) && (user == NULL || users_remove(users, name));
+    if (!is_name(name) || (rights = rights_new(users->catalogue, text, false, NULL, 0, &err)) == NULL)
         return false;
-    rule[0] = '>';
-    if (password.len > 0)
-        memcpy(rule + 1, password.data, password.len);
-    words[1] =
-        password.len > 0 ? (struct slice){(const uint8_t *)rule, password.len + 1} : slice_of("nopass");
-    if (!users_change(users, slice_of(DEFAULT_NAME), words, 2, err, sizeof err))
-        return false;
-    rights = users_default(users)->rights;
-    if (rights->no_password)
+    if (user != NULL && is_late && rights_revoke_login(user->rights, rights))
+        user->late_revocations++;
+    if (put(users, name, rights))
+        return true;
+    rights_free(&rights);
+    return false;
+}
+
+void users_note_password(struct users *users, struct slice password)
+{
+    char hashed[HASHED_PASSWORD_MAX];
+
+    if (password.len == 0)
         strcpy(users->password, "nopass");
     else
-        snprintf(users->password, sizeof users->password, "#%s", rights->passwords[0].text);
-    return true;
+        snprintf(users->password, sizeof users->password, "#%.*s", PASSWORD_HASH_LEN,
+                 password_hashed(password, hashed) + strlen(HASHED_PASSWORD_PREFIX));
+}
+
+bool users_set_password(struct users *users, struct slice password)
+{
+    char err[16];
+
+    users_note_password(users, password);
+    return users_change(users, slice_of(DEFAULT_NAME),
+                        (struct slice[]){slice_of("resetpass"), slice_of(users->password)}, 2, err,
+                        sizeof err);
 }
 
 /* ---- `user` lines ---- */

@@ -15,6 +15,7 @@ struct user {
     char *line;            /* name and rights as text, for other nodes: user_from_line() */
     _Atomic uint32_t pins; /* number of references: from the table and from sessions */
     bool gone;
+    _Atomic uint32_t late_revocations; /* see users_replace() */
 };
 
 struct users {
@@ -50,6 +51,12 @@ bool users_change(struct users *users, struct slice name, const struct slice *ru
 /* Removes a user and all its rights. The object stays in memory until no session points to it. Must not be
  * called for `default`. Returns false if there is no such user. */
 bool users_remove(struct users *users, struct slice name);
+/* Gives a user exactly these rights, or removes it if they are "". `is_late`: the node was behind its
+ * cluster, and may have accepted logins that were no longer valid. Returns false if the rights are invalid,
+ * or if memory is short. */
+bool users_replace(struct users *users, struct slice name, const char *rights, bool is_late);
+/* Notes a new value of requirepass, but changes no user. */
+void users_note_password(struct users *users, struct slice password);
 /* Implements requirepass: sets the only password of the user `default`, or none if it is "". Returns false if
  * memory is short. */
 bool users_set_password(struct users *users, struct slice password);

@@ -46,6 +46,7 @@ enum server_mode {
     SERVER_HOT_KEYS = 1 << 24, /* the cost of each request is added to its keys; stats/hot_keys.h */
     SERVER_DISK = 1 << 25,     /* the journal's file cannot take all writes now; admission/kept_writes.h */
     SERVER_STANDBY = 1 << 26,  /* the same for the standby */
+    SERVER_BEHIND = 1 << 18,   /* the node may lack changes of users and options; remote/news/rule_news.h */
 };
 
 /* How far a client can be trusted because of the way it is connected. */
@@ -161,6 +162,7 @@ struct session {
     uint8_t moving;
     bool moving_told;
     enum standing standing;
+    uint32_t early_login; /* 1 + user->late_revocations if it has logged in while the node was behind; or 0 */
     uint32_t wrong_passwords; /* how many wrong passwords this client has sent */
     enum reply_mode replies;  /* CLIENT REPLY */
     bool close_after_reply;   /* after QUIT, a protocol error, or a CLIENT KILL of its own connection */
@@ -232,10 +234,11 @@ struct session {
     _Atomic uint64_t commands; /* number of requests that were answered */
     _Atomic uint64_t bytes_in, bytes_out; /* received from the client and sent to it, after decryption */
     uint64_t position;                    /* how many bytes from the client have been processed */
-    uint64_t journal_seen;    /* the last group of the journal that its replies depend on; net/withheld.h */
-    uint64_t counts_version;  /* its next replies wait until this is confirmed (peer_counts.h); or 0 */
-    uint64_t sizes_version;   /* the same for its waiting INFO */
-    uint64_t journal_awaited; /* the group for whose sync WAITAOF waits */
+    uint64_t journal_seen;     /* the last group of the journal that its replies depend on; net/withheld.h */
+    uint64_t counts_version;   /* its next replies wait until this is confirmed (peer_counts.h); or 0 */
+    uint64_t sizes_version;    /* the same for its waiting INFO */
+    uint64_t awaited_settings; /* for its next replies; net/awaited_settings.h */
+    uint64_t journal_awaited;  /* the group for whose sync WAITAOF waits */
     /* Its writes at other nodes since its last WAIT; remote/news/protection_news.h */
     struct unconfirmed_writes {
         uint64_t nodes;       /* a bit for each of these nodes; several nodes may share one */

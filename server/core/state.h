@@ -241,6 +241,8 @@ struct server {
     struct peer_counts *peer_counts;   /* NULL without a cluster */
     struct peer_streams *peer_streams; /* the same */
     struct event_interest *event_interest;
+    struct settings *settings;                        /* command/settings/settings.h */
+    _Atomic uint64_t settings_saved, settings_spread; /* net/awaited_settings.h */
     struct key_rules *key_rules;
     struct rule_news *rule_news;
     struct protection_news *protection_news; /* for WAIT */

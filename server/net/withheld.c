@@ -6,6 +6,7 @@
 #include <utlist.h>
 
 #include "server/aof/aof.h"
+#include "server/net/awaited_settings.h"
 #include "server/core/hooks.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/locations/peer_counts.h"
@@ -105,11 +106,23 @@ static bool keep(struct conn *c, struct withheld *h, size_t mark, size_t pins)
     return !h->out.failed && !conn_is_over_limit(c, bytes);
 }
 
+static struct withheld *place_for_settings(struct conn *c)
+{
+    struct withheld *h = add(c, last_of(c), withheld_needs_commit(c) ? c->session.journal_seen : 0);
+
+    if (h != NULL)
+        h->awaited_settings = c->session.awaited_settings;
+    c->session.awaited_settings = 0;
+    return h;
+}
+
 static struct withheld *place_for_client(struct conn *c)
 {
     struct withheld *h = last_of(c);
     bool waits_for_counts = c->session.counts_version != 0;
 
+    if (c->session.awaited_settings != 0)
+        return place_for_settings(c);
     if (c->receipt != 0 && !withheld_needs_commit(c))
         return place_for_receipt(c, 0);
     /* Here, too, the first replies never wait for later changes. */
@@ -247,6 +260,8 @@ static bool is_settled(const struct conn *c)
 {
     uint64_t until = c->withheld->until;
 
+    if (!awaited_settings_are_confirmed(c->worker->server, c->withheld->awaited_settings))
+        return false;
     return c->withheld->receipt <= c->worker->server->receipts.confirmed && !awaits_counts(c) &&
            (until == 0 || journal_committed(c->worker->server->journal) >= until);
 }
@@ -264,6 +279,22 @@ static bool is_overdue(const struct conn *c)
     if (worker_may_log(w))
         log_event(LOG_LEVEL_WARNING, "client_disk_timeout",
                   "addr=%s: its replies have waited too long for the journal's file; closed",
+                  c->session.address);
+    return true;
+}
+
+/* Returns true if other nodes have not confirmed a change in time. They will get it when they can be reached,
+ * so its outcome is unknown, too. */
+static bool is_unconfirmed(const struct conn *c)
+{
+    struct worker *w = c->worker;
+
+    if (awaited_settings_are_confirmed(w->server, c->withheld->awaited_settings) ||
+        since(w->steady, c->withheld->began).ms < settings_max_wait(w->exec.options).ms)
+        return false;
+    if (worker_may_log(w))
+        log_event(LOG_LEVEL_WARNING, "change_unconfirmed",
+                  "addr=%s: not all nodes have confirmed its change of users or options; closed",
                   c->session.address);
     return true;
 }
@@ -311,7 +342,7 @@ static void release(struct conn *c)
             if (c->withheld->fence_count != 0)
                 conn_set_unsent_move(c, out_pending(&c->pending));
             some = true;
-        } else if (!some && is_overdue(c)) {
+        } else if (!some && (is_overdue(c) || is_unconfirmed(c))) {
             conn_close(c);
             return;
         } else {

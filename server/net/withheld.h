@@ -5,6 +5,7 @@
  * stay here, for about the time of one message to another node and back, or of one sync. The worker goes on
  * with other clients, and also executes the next requests of this one.
  *
+ * A change of users or options waits here for other nodes, too (net/awaited_settings.h).
  * In the same way, the reply to SUBSCRIBE waits until the other nodes count the subscriber
  * (peer_counts.h), and the reply to a write or PUBLISH waits for its messages (receipts.h). */
 #ifndef CORRAL_WITHHELD_H
@@ -19,7 +20,7 @@
 struct withheld {
     struct withheld *next;
     uint64_t until; /* the number of the journal's group; 0 if the replies need no commit */
-    uint64_t counts_version, receipt;
+    uint64_t counts_version, receipt, awaited_settings;
     instant began; /* on the steady clock */
     uint64_t term; /* see serving.h */
     /* For answers with items: 1 + server->fence_count, because a fence cancels them. 0 for all others. */
@@ -41,7 +42,7 @@ static inline bool withheld_needs_commit(const struct conn *c)
 static inline bool withheld_waits(const struct conn *c)
 {
     return (c->withheld != NULL || c->session.counts_version != 0 || c->receipt != 0 ||
-            withheld_needs_commit(c)) &&
+            c->session.awaited_settings != 0 || withheld_needs_commit(c)) &&
            !conn_is_link(c);
 }
 

@@ -19,6 +19,8 @@
 #define ADDS         16U
 #define COMMON       32U
 #define NETWORKS     64U
+#define LOCAL        128U
+#define SAVED        256U
 #define KIB          (UINT64_C(1) << 10)
 #define MIB          (UINT64_C(1) << 20)
 #define TIB          (UINT64_C(1) << 40)
@@ -300,6 +302,23 @@ bool options_is_secret(const char *name)
     const struct option_row *row = option_row_find(name);
 
     return is_marked(name, SECRET) || (row != NULL && row->type == KIND_PASSWORD);
+}
+
+bool options_is_shared(const char *name)
+{
+    return is_marked(name, LIVE) && !is_marked(name, LOCAL) && option_row_find(name)->type != KIND_PASSWORD;
+}
+
+bool options_is_saved(const char *name)
+{
+    return is_marked(name, SAVED);
+}
+
+bool options_is_argument(const struct options *o, const char *name)
+{
+    const struct option_row *row = option_row_find(name);
+
+    return row != NULL && o->is_argument[row - option_rows];
 }
 
 /* URLs of origins can contain passwords before the '@' or behind the '?'. */

@@ -76,7 +76,6 @@ struct options {
     char *file;   /* complete path of the configuration file; NULL: none */
     int replaces; /* --check-config: the process that has the ports until this node starts; 0: not known */
     bool file_has_secret;
-    bool rules_in_arguments; /* the command line sets herd-protect, which CONFIG REWRITE cannot undo */
     /* The command says redis-server or names a redis.conf, or the node has found data of Redis. */
     bool replaces_redis;
     char redis_snapshot[256]; /* the name in dbfilename at the start, if it ends in .rdb */
@@ -89,6 +88,7 @@ struct options {
     char *modules;
     char *redis[OPTIONS_REDIS]; /* values of the options in redis_options.def; NULL: the default */
     uint8_t given[OPTIONS_OWN]; /* enum option_given */
+    bool is_argument[OPTIONS_OWN + OPTIONS_REDIS];
     /* For each list of words: those that a later line has replaced, or NULL. A copy does not have them. */
     char *replaced[OPTIONS_OWN];
 
@@ -199,6 +199,12 @@ bool options_is_live(size_t i);
 /* Returns true if the node opens or connects to what the option names. Then enable-protected-configs decides
  * who may set it. */
 bool options_is_guarded(const char *name);
+/* Returns true if CONFIG SET at `port` changes the option at all nodes, and if the change survives restarts.
+ */
+bool options_is_shared(const char *name);
+bool options_is_saved(const char *name);
+/* Returns true if the command line sets the option, which CONFIG REWRITE cannot undo. */
+bool options_is_argument(const struct options *o, const char *name);
 /* Returns true if the value may contain a password, so it must not be logged. */
 bool options_is_secret(const char *name);
 /* Returns true if one of the options contains a password. */

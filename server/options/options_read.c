@@ -631,7 +631,7 @@ enum options_verdict options_parse_args(struct options *o, int argc, char *const
     bool reads = verdict == OPTIONS_RUN || verdict == OPTIONS_CHECK;
     bool good = finish(&r, reads);
 
-    o->rules_in_arguments = r.by_arguments[option_row_find("herd-protect") - option_rows];
+    memcpy(o->is_argument, r.by_arguments, sizeof o->is_argument);
     return reads && !good ? OPTIONS_WRONG : verdict;
 }
 

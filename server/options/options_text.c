@@ -111,6 +111,16 @@ static void range_print(const struct option_row *row, char *out, size_t room)
     snprintf(out, room, "%s", "");
 }
 
+static const char *live_text(const struct option_row *row)
+{
+    if (!options_is_live((size_t)(row - option_rows)))
+        return "";
+    if (options_is_saved(row->name))
+        return " CONFIG SET can change it, and the change is saved.";
+    return options_is_shared(row->name) ? " CONFIG SET can change it."
+                                        : " CONFIG SET can change it at one node.";
+}
+
 /* Writes a text like "The help text. Takes 0 to 10. CONFIG SET may change it." */
 static void row_describe(const struct option_row *row, char *out, size_t room)
 {
@@ -118,8 +128,7 @@ static void row_describe(const struct option_row *row, char *out, size_t room)
 
     range_print(row, range, sizeof range);
     snprintf(out, room, "%s%s%s%s%s", row->help, range[0] != '\0' ? " Values: " : "", range,
-             range[0] != '\0' ? "." : "",
-             options_is_live((size_t)(row - option_rows)) ? " CONFIG SET can change it." : "");
+             range[0] != '\0' ? "." : "", live_text(row));
 }
 
 static const char *or_empty(const char *value)

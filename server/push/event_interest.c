@@ -67,12 +67,12 @@ void event_interest_free(struct event_interest **wishes)
 
 /* ---- the option ---- */
 
-void event_interest_set_option(struct server *server)
+void event_interest_set_option(struct server *server, uint64_t set_us)
 {
     _Atomic uint64_t *version = &server->event_interest->option_version;
-    uint64_t now = (uint64_t)clock_now_us(), before = atomic_load(version);
+    uint64_t before = atomic_load(version);
 
-    while (!atomic_compare_exchange_weak(version, &before, now > before ? now : before + 1))
+    while (before < set_us && !atomic_compare_exchange_weak(version, &before, set_us))
         ;
 }
 

@@ -25,8 +25,9 @@ enum { EVENT_INTEREST_HEAD = 1 + 8 + 8 + 4 };
 struct event_interest *event_interest_new(void);
 void event_interest_free(struct event_interest **wishes);
 
-/* A client has set notify-keyspace-events for all nodes. */
-void event_interest_set_option(struct server *server);
+/* A client has set notify-keyspace-events for all nodes at this time. Nodes of 0.4.0 learn it only in
+ * this way. */
+void event_interest_set_option(struct server *server, uint64_t set_us);
 
 /* Returns true if another node wishes any events. */
 bool event_interest_some(const struct server *server);

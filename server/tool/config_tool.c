@@ -33,7 +33,41 @@ static int get_option(struct node *node, const char *glob)
     return !found;
 }
 
+static int show_sources(struct node *node)
+{
+    redisReply *reply = ask(node, 3, (const char *[]){"CORRAL", "CONFIG", "SOURCES"});
+    bool some_differ = false;
+
+    for (size_t i = 0; reply->type == REDIS_REPLY_ARRAY && i < reply->elements; i++) {
+        const redisReply *row = reply->element[i];
+
+        if (row->elements != 4 || row->element[0]->str == NULL || row->element[1]->str == NULL ||
+            row->element[2]->str == NULL)
+            continue;
+        print_option(row->element[0]->str, " ", row->element[1]->str);
+        print_option("  # ", "", row->element[2]->str);
+        if (row->element[3]->str != NULL) {
+            print_option("; configured:", " ", row->element[3]->len > 0 ? row->element[3]->str : "nothing");
+            some_differ = true;
+        }
+        putchar('\n');
+    }
+    puts("All other options have their default values.");
+    if (some_differ)
+        puts("To return to a configured value, run: corral config reset NAME");
+    freeReplyObject(reply);
+    return 0;
+}
+
 /* ---- changing ---- */
+
+static int reset_option(struct node *node, const char *name)
+{
+    freeReplyObject(ask(node, 4, (const char *[]){"CORRAL", "CONFIG", "RESET", name}));
+    print_option(name, " has its configured value again", "");
+    putchar('\n');
+    return 0;
+}
 
 static void print_change(const char *name, const char *value)
 {
@@ -49,24 +83,22 @@ static void set_here(struct node *node, const char *name, const char *value)
     freeReplyObject(ask(node, 4, (const char *[]){"CONFIG", "SET", name, value}));
 }
 
-static bool set_at_member(const struct listed_member *m, const char *password, const char *name,
-                          const char *value)
+static bool set_at_member(struct node *node, const char *name, const char *value)
 {
-    struct node node = member_node(m, password);
     char why[VALUE_MAX] = "it does not answer";
     redisReply *reply =
-        try_link(&node) ? try_asking(&node, 4, (const char *[]){"CONFIG", "SET", name, value}, why) : NULL;
+        node->link != NULL ? try_asking(node, 4, (const char *[]){"CONFIG", "SET", name, value}, why) : NULL;
     bool is_set = reply != NULL;
 
     if (!is_set)
-        fprintf(stderr, "corral: %s: %s\n", m->label, LOG_STRING(why));
+        fprintf(stderr, "corral: %s: %s\n", node->label, LOG_STRING(why));
     freeReplyObject(reply);
-    redisFree(node.link);
+    redisFree(node->link);
     return is_set;
 }
 
 /* Returns the number of dead nodes. They may only be cut off, and then return with their old value. */
-static size_t report_absent(struct node *node, const redisReply *info)
+static size_t report_absent(struct node *node, const redisReply *info, bool is_shared)
 {
     redisReply *names = names_ask(node);
     struct absent_member m;
@@ -75,7 +107,8 @@ static size_t report_absent(struct node *node, const redisReply *info)
         if (strcmp(m.state, "dead") == 0)
             fprintf(stderr, "corral: %s: it is down\n", m.label);
         else if (strcmp(m.state, "left") == 0)
-            fprintf(stderr, "corral: %s is stopped, and will start with its configured value\n", m.label);
+            fprintf(stderr, "corral: %s is stopped, and %s\n", m.label,
+                    is_shared ? "gets the change when it starts" : "will start with its configured value");
     }
     freeReplyObject(names);
     return (size_t)figure(info, "cluster_members_dead");
@@ -86,18 +119,29 @@ static int set_everywhere(struct node *node, const char *name, const char *value
 {
     redisReply *info = ask(node, 2, (const char *[]){"INFO", "cluster"});
     struct listed_members members = {NULL, 0};
+    struct node *others;
     size_t done = 1, all = 1;
 
     if (figure(info, "cluster_members_alive") > 0) {
         members = members_ask_named(node, SLOTS);
-        all = members.len + report_absent(node, info);
+        all = members.len + report_absent(node, info, options_is_shared(name));
     }
     freeReplyObject(info);
-    set_here(node, name, value);
-    for (size_t i = 0; i < members.len; i++) {
-        if (!member_is_asked(&members.all[i]))
-            done += set_at_member(&members.all[i], node->password, name, value);
+    others = calloc(members.len + 1, sizeof *others);
+    /* Log in first, because the change may replace the password at these nodes, too. */
+    for (size_t i = 0; others != NULL && i < members.len; i++) {
+        others[i] = member_node(&members.all[i], node->password);
+        if (member_is_asked(&members.all[i]) || !try_link(&others[i])) {
+            redisFree(others[i].link);
+            others[i].link = NULL;
+        }
     }
+    set_here(node, name, value);
+    for (size_t i = 0; others != NULL && i < members.len; i++) {
+        if (!member_is_asked(&members.all[i]))
+            done += set_at_member(&others[i], name, value);
+    }
+    free(others);
     print_change(name, value);
     printf(" at %zu of %zu node%s\n", done, all, all == 1 ? "" : "s");
     free(members.all);
@@ -106,9 +150,6 @@ static int set_everywhere(struct node *node, const char *name, const char *value
 
 static int set_at_one(struct node *node, const char *name, const char *value)
 {
-    /* At the main port, the node passes these on by itself. */
-    bool spreads = strcasecmp(name, "keep") == 0 || strcasecmp(name, "herd-protect") == 0 ||
-                   strcasecmp(name, "notify-keyspace-events") == 0;
     char why[VALUE_MAX];
     redisReply *info;
 
@@ -116,7 +157,7 @@ static int set_at_one(struct node *node, const char *name, const char *value)
     print_change(name, value);
     putchar('\n');
     info = try_asking(node, 2, (const char *[]){"INFO", "cluster"}, why);
-    if (!spreads && info != NULL && figure(info, "cluster_members_alive") > 1)
+    if (!options_is_shared(name) && info != NULL && figure(info, "cluster_members_alive") > 1)
         fprintf(stderr, "corral: only this node has changed. To change the whole cluster, add --all\n");
     freeReplyObject(info);
     return 0;
@@ -156,12 +197,16 @@ static int set_option(struct node *node, const char *name, char *value, bool eve
 
 int do_config(struct node *node, const struct args *args)
 {
-    bool gets = args->count == 2 && strcasecmp(args->words[0], "get") == 0 && !args->config_all.is_set;
+    bool reads = args->count == 0 || (args->count == 2 && strcasecmp(args->words[0], "get") == 0);
+    bool resets = args->count == 2 && strcasecmp(args->words[0], "reset") == 0;
 
-    if (!gets && (args->count != 3 || strcasecmp(args->words[0], "set") != 0))
+    if (reads || resets ? args->config_all.is_set
+                        : args->count != 3 || strcasecmp(args->words[0], "set") != 0)
         return WRONG_ARGUMENTS;
     open_link(node);
-    if (gets)
-        return get_option(node, args->words[1]);
+    if (reads)
+        return args->count == 0 ? show_sources(node) : get_option(node, args->words[1]);
+    if (resets)
+        return reset_option(node, args->words[1]);
     return set_option(node, args->words[1], args->words[2], args->config_all.is_set);
 }

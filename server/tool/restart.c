@@ -358,8 +358,19 @@ static bool only_votes(const struct listed_member *m, const char *password)
     return does;
 }
 
+static bool refuses_login(const struct listed_member *m, const char *password)
+{
+    struct node node = member_node(m, password);
+    redisReply *reply = try_link(&node) ? redisCommand(node.link, "PING") : NULL;
+    bool does = reply != NULL && reply->type == REDIS_REPLY_ERROR && strncmp(reply->str, "NOAUTH", 6) == 0;
+
+    freeReplyObject(reply);
+    redisFree(node.link);
+    return does;
+}
+
 /* Returns how far the restart has got. */
-enum way { WAY_GONE, WAY_UNCHANGED, WAY_RUNS, WAY_BACK };
+enum way { WAY_GONE, WAY_REFUSES, WAY_UNCHANGED, WAY_RUNS, WAY_BACK };
 
 static enum way look_again(const struct listed_member *m, const char *password, const struct before *b)
 {
@@ -368,7 +379,7 @@ static enum way look_again(const struct listed_member *m, const char *password, 
     enum way way = WAY_RUNS;
 
     if (info == NULL)
-        return WAY_GONE;
+        return refuses_login(m, password) ? WAY_REFUSES : WAY_GONE;
     field(info, "run_id", run_id);
     field(info, "cluster_state", state);
     if (strcmp(run_id, b->run_id) == 0)
@@ -393,6 +404,7 @@ static bool wait_until_back(const struct listed_member *m, const char *password,
 {
     static const char *const complaints[] = {
         [WAY_GONE] = "does not come back: see its log",
+        [WAY_REFUSES] = "runs, but wants another password now: its configuration was edited",
         [WAY_UNCHANGED] = "runs as before: it was not restarted",
         [WAY_RUNS] = "runs, but has not got its share of the keys back: see 'corral status' and its log"};
     double until = seconds() + (double)timeout_s;

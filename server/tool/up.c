@@ -111,12 +111,15 @@ static redisReply *try_command(const struct up *up, unsigned i, const char *comm
 {
     struct timeval max_wait = {.tv_sec = 1};
     redisContext *link = redisConnectWithTimeout("127.0.0.1", up->port + (int)i, max_wait);
+    const char *changed = getenv("CORRAL_PASSWORD"); /* the nodes may have saved another password */
     redisReply *reply = NULL;
 
     if (link != NULL && link->err == 0) {
         redisSetTimeout(link, max_wait);
         if (up->password[0] != '\0')
             freeReplyObject(redisCommand(link, "AUTH %s", up->password));
+        if (changed != NULL && !leads_to_process(link, running(up, i)))
+            freeReplyObject(redisCommand(link, "AUTH %s", changed));
         if (leads_to_process(link, running(up, i)))
             reply = redisCommand(link, command);
     }
@@ -156,6 +159,8 @@ static bool wait_until_together(struct up *up, const sigset_t *signals)
         usleep(LOOK_MS * 1000);
     }
     fprintf(stderr, "corral: the nodes did not find each other; their logs are in %s\n", up->dir);
+    if (!up->own_dir)
+        fprintf(stderr, "corral: if a command has changed their password, put it into CORRAL_PASSWORD\n");
     up->own_dir = false;
     return false;
 }

@@ -139,6 +139,7 @@ static inline void publish_fixed_routes(struct node *n, unsigned setup)
     for (unsigned g = 0; g < GRANULES; g++)
         source[g] = (setup & SETUP_PULLS) && g >= GRANULES / 2 ? n->other : NOBODY;
     publish_routes(n->server->control, &state, CLUSTER_MEMBERS, NULL);
+    n->server->modes &= ~(unsigned)SERVER_BEHIND; /* the other node answers no question about rules */
     view_unpin(&state.view);
 }
 

@@ -1,4 +1,5 @@
 """clients.py - the kinds of clients that a seed can choose."""
+from accounts import Accounts
 from admins import Admins
 from bystanders import Bystanders
 from copies import Copies
@@ -36,7 +37,7 @@ from writes import Writes
 WORKLOADS = {workload.NAME: workload for workload in (
     Values, Counters, Jobs, Tracking, Scans, Wholes, Fates, Resting, Herds, Watches, KeyScans, Rules, Errands,
     Groups, Giants, Quitters, News, Copies, Durables, Sessions, Locks, Protection, Bystanders, Writes, LastCopies, Sentinels,
-    Pushes, Impatient, Snapshots, Deleters, Pipelines, Admins, Crowds)}
+    Pushes, Impatient, Snapshots, Deleters, Pipelines, Admins, Crowds, Accounts)}
 # Only for the seeds about kept keys, or with an option or a step of their own
 SPECIAL = ["durables", "sessions", "locks", "protection", "bystanders", "writes", "last_copies", "sentinels",
-           "impatient", "snapshots", "deleters", "pipelines", "admins", "crowds"]
+           "impatient", "snapshots", "deleters", "pipelines", "admins", "crowds", "accounts"]

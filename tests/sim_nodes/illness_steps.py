@@ -6,6 +6,7 @@ import contextlib
 
 from standby_steps import (TAKEOVER, await_calm, await_protection, crash, failed, joint_node, standby_of, standby_step, trouble,
                            within)
+from cluster import CLIENT_PORT
 from machine import now, sleep
 from steps import between, change_routes_by
 
@@ -56,7 +57,8 @@ def cut_link(w, k):
 
 def require_replicas(w, count):
     for k in w.nodes.running():
-        w.wait("node %d took no option" % k, lambda k=k: w.nodes.ask(k, "CONFIG", "SET", "min-replicas-to-write", count))
+        w.wait("node %d took no option" % k,
+               lambda k=k: w.nodes.ask(k, "CONFIG", "SET", "min-replicas-to-write", count, port=CLIENT_PORT))
 
 
 def suffer(w, k, illness, needs_replica):

@@ -1,4 +1,4 @@
-"""rule_history.py - checks a rule about keys that is in no file, and that clients change with CONFIG SET.
+"""rule_history.py - checks a rule about keys that clients change with CONFIG SET.
 
 (1) In the end, all nodes have the same value, including those that have joined or restarted.
 (2) It is the value of the last CONFIG SET, unless an upset may have ended all nodes that knew it."""

@@ -35,7 +35,6 @@ class Rules(Callers):
         return Operation(GET, option, self.weather.nodes.ask(k, "CONFIG", "GET", option)[1], now(), now(), OK, "node %d" % k)
 
     def wrong(self, _):
-        """A node that starts with a value in its file keeps this value, so such options are left out."""
         sleep(SPREADS)
-        return [violation for option in OPTIONS if option not in self.plan.options for violation in check(
+        return [violation for option in OPTIONS for violation in check(
             self.writes[option], [self.read(k, option) for k in self.weather.nodes.running()], self.weather.faulty)]

@@ -96,7 +96,9 @@ class Scene:
         return self.pipeline(k, (["GET", key] for key in keys))
 
     def configure(self, k, option, value):
-        assert self.ask(k, "CONFIG", "SET", option, value) == "OK"
+        """Changes only node K, unless the option is a rule about keys."""
+        ask = self.ask if option in ("keep", "herd-protect") else self.ask_alone
+        assert ask(k, "CONFIG", "SET", option, value) == "OK"
 
     def info(self, k, field):
         """Returns a field of INFO, as an integer if it is one. Repeats the request until the node answers."""

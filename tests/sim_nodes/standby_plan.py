@@ -1,6 +1,7 @@
 """standby_plan.py - the plan of every fourth seed: a cluster with `keep` and `standby`, whose nodes crash."""
 import random
 
+import accounts
 import admins
 import deleters
 import illness_steps  # noqa: F401
@@ -32,6 +33,7 @@ def plan_of(seed):
     deleters.switch_on(plan, may_add_step=type(plan) is Plan)
     admins.switch_on(plan, may_add_step=type(plan) is Plan)
     limits.switch_on(plan)
+    accounts.switch_on(plan)
     return plan
 
 

@@ -5,6 +5,7 @@ import sys
 import unittest
 
 sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../chaos"))
+import account_history  # noqa: E402
 import admin_history  # noqa: E402
 import bystander_history  # noqa: E402
 import copy_history  # noqa: E402
@@ -368,6 +369,21 @@ class Watches(Judge):
 
     def test_a_failed_transaction_that_has_written(self):
         self.finds("a value whose write was refused", self.check(self.attempt(3, 1, 5, 2, MISS), self.attempt(6, 2, 8, 3, MISS)))
+
+
+class Accounts(Judge):
+    def check(self, *uses, last=(2, 2), second=OK, **more):
+        return account_history.check([op(SET, 1, 1), op(SET, 3, 2, second)], uses, [op(GET, 9, value) for value in last], **more)
+
+    def test_an_old_value_ends_with_the_reply(self):
+        self.finds(None, self.check(op(GET, 3, 1), op(GET, 6, 2)))
+        self.finds(None, self.check(op(GET, 6, 1), second=UNKNOWN))
+        self.finds("an old value was still in effect", self.check(op(GET, 6, 1)))
+        self.finds(None, self.check(op(GET, 6, 1), upsets=[(4, 5)]))
+
+    def test_the_last_change_stays(self):
+        self.finds("a change was undone", self.check(last=(1, 1)))
+        self.finds("the nodes differ", self.check(last=(1, 2), upsets=[(4, 5)]))
 
 
 class Rules(Judge):

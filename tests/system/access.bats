@@ -165,7 +165,7 @@ as_nobody()
     eventually is 2 info_at 2 cluster_members_alive
     is 1 info_at 1 cluster_members_alive 2>/dev/null
     # A running node can also be given the password.
-    REDISCLI_AUTH= is OK at 1 CONFIG SET requirepass sesame
+    REDISCLI_AUTH= is OK only_at 1 CONFIG SET requirepass sesame
     eventually is 3 info_at 0 cluster_members_alive
 }
 

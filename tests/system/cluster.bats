@@ -395,7 +395,7 @@ promises()
     says() { corral status | grep -q "^promised  no outdated reads .*(consistency strict); 1 of 3 voters answers.*start the nodes at 127.0.0.1:${PORTS[1]} and .*check the network"; }
     eventually says
     corral nodes | grep -q "^$(at 0 CLUSTER MYID) .* voter$"
-    is OK at 0 CONFIG SET cluster-forward-timeout 100
+    is OK only_at 0 CONFIG SET cluster-forward-timeout 100
     for request in "SET k v" "MSET k v l w" "RENAME k l" "DEL k"; do
         at 0 $request | grep '^CLUSTERDOWN too few voters answer'
     done

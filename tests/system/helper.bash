@@ -308,7 +308,7 @@ at()
     redis-cli -h 127.0.0.1 -p "${PORTS[$1]}" "${@:2}"
 }
 
-# only_at I COMMAND...: at cluster-client-port, where commands such as CLIENT and SAVE concern only this node.
+# only_at I COMMAND...: at cluster-client-port, where commands such as CLIENT, CONFIG SET and ACL concern only this node.
 only_at()
 {
     redis-cli -h 127.0.0.1 -p "${CLIENT_PORTS[$1]}" "${@:2}"

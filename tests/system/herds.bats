@@ -94,7 +94,7 @@ said()
     start_cluster 3
     is OK redis-cli -p "${CLIENT_PORTS[1]}" CONFIG SET herd-protect 'b:* lease 200' # at this port, only for one node
     is OK redis-cli -p "${CLIENT_PORTS[2]}" CONFIG SET herd-protect 'c:*; no'
-    corral protect 'page:*' | grep -qx 'page:\* is protected at 3 of 3 nodes'
+    corral protect 'page:*' | grep -qx 'page:\* is protected at 3 of 3 nodes, also after a restart'
     for i in 0 1 2; do
         at "$i" CONFIG GET herd-protect | grep -qE '^(b:\* lease 200; c:\*; no|c:\*; no; b:\* lease 200); page:\*$'
     done
@@ -113,8 +113,8 @@ said()
         eventually is $'herd-protect\npage:*' at "$i" CONFIG GET herd-protect
         eventually is $'keep\nsession:*' at "$i" CONFIG GET keep
     done
-    is $'loglevel\nnotice' at 0 CONFIG GET loglevel
-    is max-age at 0 CONFIG GET max-age # corral follow sets this at each node
+    is $'loglevel\nverbose' at 0 CONFIG GET loglevel
+    is $'max-age\nshop 10s page:' at 0 CONFIG GET max-age
     is $'OK\nQUEUED\nOK' redis-cli -p "${PORTS[0]}" <<<$'MULTI\nCONFIG SET herd-protect "user:*"\nEXEC'
     eventually is $'herd-protect\nuser:*' at 2 CONFIG GET herd-protect
 }

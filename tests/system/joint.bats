@@ -337,7 +337,7 @@ exec_after()
     serve_cluster
     keys_apart
     joint=$(holder_of '{06S}') home=$(((joint + 1) % 3)) other=$(((joint + 2) % 3)) # this key has slot 0
-    at "$home" CONFIG SET cluster-guests-max 1
+    only_at "$home" CONFIG SET cluster-guests-max 1
     at "$other" EVAL "return redis.call('SET', KEYS[1], 0)" 2 "${K[home]}" "${K[joint]}"
     for _ in {1..8}; do
         exec {client}<>"/dev/tcp/127.0.0.1/${PORTS[other]}"
@@ -429,7 +429,7 @@ slots()
     printf -v element %3000000s ''
     resp RPUSH "${K[home]}" "$element" >&"$client"
     eventually is 1 info_at "$home" cluster_forward_passed_on
-    is OK at "$home" CONFIG SET maxmemory-clients 2mb
+    is OK only_at "$home" CONFIG SET maxmemory-clients 2mb
     eventually not is 0 info_at "$home" evicted_clients
     is OK only_at "$joint" CLIENT UNPAUSE
     is '-CLUSTERDOWN the node that has the data has not answered, so the outcome is unknown' lines "$client" 1

@@ -19,12 +19,6 @@ has()
     done
 }
 
-# set_at_one I OPTION VALUE
-set_at_one()
-{
-    is OK redis-cli -p "${CLIENT_PORTS[$1]}" CONFIG SET "${@:2}"
-}
-
 # restart I [options]
 restart()
 {
@@ -73,9 +67,9 @@ line_of() # I EVENT
     not warns 1 herd-protect
     grep -q 'warning event=rules_differ option=keep here="a\* c\*" nodes=1' "${LOGS[0]}"
     has keep 'a* d*' 1
-    set_at_one 1 keep 'c* a*' # the order of the words does not matter
+    is OK only_at 1 CONFIG SET keep 'c* a*' # the order of the words does not matter
     eventually not warns 0 keep
-    set_at_one 1 keep 'e*'
+    is OK only_at 1 CONFIG SET keep 'e*'
     eventually warns 0 keep
     is OK at 0 CONFIG SET keep 'a* c*' # the value that this node has already
     eventually has keep 'a* c*' 1
@@ -90,8 +84,7 @@ line_of() # I EVENT
     start_member 2
     eventually together 3
     has herd-protect 'page:*' 1 2
-    eventually warns 1 keep
-    has keep '' 0 2
+    eventually has keep '' 0 1 2
 }
 
 @test "corral protect says where keep cancels the rule" {

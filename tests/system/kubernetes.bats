@@ -203,6 +203,13 @@ was_refused() # APP
     run_pods single objects.yaml
 }
 
+# bats test_tags=long
+@test "the pods of the chart keep a password from CONFIG SET, until their Secret is rotated" {
+    wants helm
+    render >objects.yaml
+    run_pods rotation objects.yaml
+}
+
 @test "the plain manifest is what make manifest writes" {
     wants helm
     "$CORRAL_ROOT/server/deploy/plain-manifest" | diff "$CORRAL_ROOT/server/deploy/kubernetes.yaml" -

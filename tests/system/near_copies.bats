@@ -116,7 +116,7 @@ END
     key=$(key_of_first)
     at 0 SET "$key" 10
     kept_at 1 "$key"
-    at 1 CONFIG SET near-copies 0
+    only_at 1 CONFIG SET near-copies 0
     kept=$(figure_at 1 near_hits)
     read_often 1 "$key" 2000
     is "$kept" figure_at 1 near_hits

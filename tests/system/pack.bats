@@ -195,7 +195,7 @@ has_plain_copies() { read_pages && [ "$(info packed_plain_copies_bytes)" -gt 100
     fill 0 20000
     eventually has_packed 5000
     before=$(cli GET user:1234)
-    is OK at 0 CONFIG SET pack no
+    is OK only_at 0 CONFIG SET pack no
     kill -TERM "${PIDS[1]}"
     ended "${PIDS[1]}"
     is 20000 cli DBSIZE

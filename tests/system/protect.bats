@@ -83,7 +83,7 @@ start_with_file()
 
     is OK redis-cli -p "${CLIENT_PORTS[1]}" CONFIG SET herd-protect 'page:*; b:*' # at this port, only for one node
     corral protect | grep -F 'b:*: only 1 of 3 nodes have the rule'
-    corral protect --remove 'page:*' | grep -Fx 'page:* is removed from the rules at 3 of 3 nodes'
+    corral protect --remove 'page:*' | grep -Fx 'page:* is removed from the rules at 3 of 3 nodes, also after a restart'
     for i in 0 1 2; do
         is $'herd-protect\nb:*' at "$i" CONFIG GET herd-protect
     done

@@ -53,7 +53,7 @@ start_with_sessions()
     herd
     browser 'Totals of 3 nodes' '300 kept keys and 300 replicas' 'policy allkeys-adaptive' \
         "$((1 + $(info_at 0 herd_reloads) + $(info_at 1 herd_reloads) + $(info_at 2 herd_reloads))) let through"
-    is OK at 0 CONFIG SET maxmemory-policy allkeys-arc
+    is OK only_at 0 CONFIG SET maxmemory-policy allkeys-arc
     kill -KILL "${PIDS[1]}"
     browser "DEGRADED: 127.0.0.1:${PORTS[1]} is down" 'The eviction policies differ'
     kill -KILL "${PIDS[0]}"
@@ -62,7 +62,8 @@ start_with_sessions()
 
 @test "corral status warns of different policies, and corral config set --all ends this" {
     start_cluster 3
-    run -0 corral config set maxmemory-policy arc
+    is OK only_at 0 CONFIG SET maxmemory-policy arc
+    run -0 corral config set maxmemory 48mb
     [[ $output == *'only this node has changed'*--all* ]]
     eventually status_has '^warning +the eviction policies differ'
     eventually status_has "127.0.0.1:${PORTS[2]} has allkeys-adaptive$"
@@ -76,7 +77,7 @@ start_with_sessions()
 
 @test "corral config set --all fails if a node refuses, and still changes the others" {
     start_cluster 3
-    is OK at 1 ACL SETUSER default -config
+    is OK only_at 1 ACL SETUSER default -config
     run -1 corral config set hz 11 --all
     [[ $output == *"127.0.0.1:${PORTS[1]}: NOPERM"* && $output == *'at 2 of 3 nodes'* ]]
     is $'hz\n11' at 2 CONFIG GET hz

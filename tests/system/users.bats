@@ -181,13 +181,11 @@ no_web_clients()
     ! web_clients
 }
 
-@test "in a cluster, the rights of the node to which the client is connected apply" {
+@test "in a cluster, the rights of a user apply to the keys of all nodes" {
     local i
 
     start_cluster 2 --cluster-forward-timeout 60000 --cluster-hold-ms 60000
-    for i in 0 1; do
-        eventually is OK at "$i" ACL SETUSER web on ">pw" "~a:*" +@read +@write +@scripting +@transaction -@dangerous
-    done
+    is OK at 1 ACL SETUSER web on ">pw" "~a:*" +@read +@write +@scripting +@transaction -@dangerous
     for i in {1..20}; do
         eventually is OK as web SET "a:$i" v
         is v as web GET "a:$i"

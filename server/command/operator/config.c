@@ -8,19 +8,17 @@
 #include "server/base/glob.h"
 #include "server/base/log.h"
 #include "server/base/process/secret_file.h"
-#include "server/core/hooks.h"
 #include "server/core/login/memcache_auth.h"
 #include "server/core/state.h"
 #include "server/command/handlers.h"
 #include "server/command/operator/effects.h"
-#include "server/command/operator/key_rules_sync.h"
 #include "server/command/operator/protected_config.h"
+#include "server/command/settings/settings.h"
 #include "server/command/users/user_files.h"
 #include "server/net/certificates.h"
 #include "server/net/overload.h"
 #include "server/options/options_warnings.h"
 #include "server/options/options_rewrite.h"
-#include "server/push/event_interest.h"
 #include "server/push/slow_job.h"
 #include "server/tls/identity.h"
 
@@ -287,21 +285,13 @@ static void log_changes(struct worker *w, const struct change *changes, size_t n
     }
 }
 
-/* ---- rules about keys ---- */
-
-/* Notes which rules the client has set. The caller holds options_lock. Returns true if some of them count for
- * all nodes. */
-static bool note_rules(struct exec *x, const struct change *changes, size_t n)
+static bool may_change(struct exec *x, const struct change *changes, size_t n)
 {
-    bool some = false;
+    size_t i = 0;
 
-    for (size_t i = 0; i < n; i++) {
-        bool everywhere = !x->session->redirects && config_counts_everywhere(slice_of(changes[i].name));
-
-        key_rules_were_set(x->server, changes[i].name, everywhere);
-        some |= everywhere;
-    }
-    return some;
+    while (i < n && !options_is_shared(changes[i].name))
+        i++;
+    return i == n || settings_may_change(x);
 }
 
 static void config_set(struct exec *x, struct request *rq)
@@ -311,7 +301,6 @@ static void config_set(struct exec *x, struct request *rq)
     struct tls_identity *identity = NULL;
     struct option_error err;
     const char *why;
-    bool spreads = false;
 
     if (rq->argc % 2 != 0) {
         reply_syntax_error(x);
@@ -325,7 +314,7 @@ static void config_set(struct exec *x, struct request *rq)
         reply_error(x, "ERR CONFIG SET failed - out of memory");
         return;
     }
-    if (read_changes(x, rq, changes, n)) {
+    if (read_changes(x, rq, changes, n) && may_change(x, changes, n)) {
         if ((why = prepare_changes(x, changes, n, &at, &err)) == NULL) {
             at = 0;
             why = prepare_identity(x, changes, n, &identity, &err);
@@ -334,22 +323,20 @@ static void config_set(struct exec *x, struct request *rq)
             LOCKED(&x->server->options_lock);
 
             why = change_all_or_none(x->server, changes, n, &at, &err);
-            spreads = why == NULL && note_rules(x, changes, n);
+            for (size_t i = 0; i < n && why == NULL; i++)
+                settings_note_option(x, changes[i].name);
             if (why == NULL && identity != NULL)
                 certificates_exchange(x->server, &identity);
         }
         for (size_t i = 0; i < n && why == NULL; i++) {
             if (strcmp(changes[i].name, "requirepass") == 0)
                 users_take_password(x);
-            if (strcmp(changes[i].name, "notify-keyspace-events") == 0 && !x->session->redirects)
-                event_interest_set_option(x->server);
         }
         if (why != NULL) {
             refuse_change(x, rq->argv[2 + 2 * at], why);
         } else {
             log_changes(x->worker, changes, n);
-            if (spreads && (atomic_load_explicit(&x->server->modes, memory_order_relaxed) & SERVER_CLUSTER))
-                hooks.tell_rules(x);
+            settings_publish(x);
             worker_set_limits(
                 /* the new limits apply to the next request of this client; other workers get them at their
                  * next tick */
@@ -401,10 +388,11 @@ static void free_rewriting(struct slow_job *job)
 static struct slow_job *make_rewriting(struct exec *x)
 {
     struct rewriting *r = calloc(1, sizeof *r);
-    bool copied;
+    bool copied, prepared;
 
     pthread_mutex_lock(&x->server->options_lock);
     copied = r != NULL && options_copy(&r->options, x->options);
+    prepared = copied && settings_prepare_rewrite(x->server, &r->options);
     pthread_mutex_unlock(&x->server->options_lock);
     if (!copied) {
         free(r);
@@ -412,7 +400,8 @@ static struct slow_job *make_rewriting(struct exec *x)
     }
     r->job = (struct slow_job){.run = run_rewriting, .free = free_rewriting};
     r->logs = worker_may_log(x->worker);
-    if (r->options.aclfile[0] != '\0' || (r->options.users = users_write(x->server->users, false)) != NULL)
+    if (prepared &&
+        (r->options.aclfile[0] != '\0' || (r->options.users = users_write(x->server->users, false)) != NULL))
         return &r->job;
     free_rewriting(&r->job);
     return NULL;
@@ -429,10 +418,14 @@ static void config_rewrite(struct exec *x, struct request *rq)
     }
     if ((r = (struct rewriting *)slow_job_result(x, make_rewriting)) == NULL)
         return;
-    if (r->good)
+    if (r->good) {
+        LOCKED(&x->server->options_lock);
+
+        settings_note_rewritten(x->server, &r->options);
         reply_ok(x);
-    else
+    } else {
         reply_error(x, "ERR Rewriting config file: %s", r->err.text);
+    }
     free_rewriting(&r->job);
 }
 

@@ -11,6 +11,7 @@
 #include "server/core/hooks.h"
 #include "server/command/dump/dump.h"
 #include "server/command/handlers.h"
+#include "server/command/settings/settings.h"
 #include "server/command/operator/max_age.h"
 #include "server/command/operator/why.h"
 #include "server/nodes/control/control.h"
@@ -239,6 +240,7 @@ static void corral_losses(struct exec *x, struct request *rq)
 
 static const struct subcommand corral_subcommands[] = {
     {"backup", "corral|backup", -3, corral_backup},
+    {"config", "corral|config", -3, corral_config},
     {"dump", "corral|dump", 3, corral_dump},
     {"followed", "corral|followed", -3, corral_followed},
     {"losses", "corral|losses", 3, corral_losses},
@@ -253,6 +255,8 @@ static const struct subcommand corral_subcommands[] = {
 static const char *const corral_help[] = {
     "BACKUP (BEGIN | READ | CUT <milliseconds> | RESUME | FINISH | DONE | FAILED <reason>)",
     "    For corral backup: returns the kept keys of this node, and their changes.",
+    "CONFIG (SOURCES | RESET <option> | RESET user:<name>)",
+    "    For corral config: says where options and users come from, or returns to a configured value.",
     "DUMP <key>",
     "    For corral import: returns the payload of DUMP, the flags of memcached, and the tags.",
     "FOLLOWED <name> [<ticket> FROM <lsn> TO <lsn> BY <id> [SYSTEM <id>]]",

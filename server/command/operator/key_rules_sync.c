@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include <xxhash.h>
 
@@ -9,14 +10,19 @@
 #include "server/base/check.h"
 #include "server/base/escape.h"
 #include "server/base/log.h"
-#include "server/command/operator/effects.h"
+#include "server/command/settings/settings.h"
 #include "server/core/pause.h"
-#include "server/groups/age_limits.h"
 #include "server/options/keep_words.h"
 
-enum { GENERATION_BYTES = 8, RULE_HEAD = 12, RULE_KEEP = 0, ENTRY_LAST_LOSS = 128 };
-
-enum { ENTRY_PAUSE = 131 };
+enum {
+    GENERATION_BYTES = 8,
+    RULE_HEAD = 12,
+    RULE_KEEP = 0,
+    ENTRY_LAST_LOSS = 128,
+    ENTRY_SETTINGS,
+    ENTRY_STANDING,
+    ENTRY_PAUSE
+};
 
 /* Where a value comes from. The numbers are in messages. */
 enum origin {
@@ -34,8 +40,8 @@ struct version {
 
 struct rule {
     struct version version;
-    bool taken;       /* from another node */
-    uint64_t seen_us; /* the latest time of any value that this node knows of */
+    bool taken;      /* from another node */
+    uint64_t serial; /* of the setting from which `version` was made */
     unsigned differing;
     char address[ADDRESS_TEXT_MAX]; /* of one of the nodes that differ */
 };
@@ -105,19 +111,24 @@ static uint64_t digest_of_limits(const char *value)
     return sum;
 }
 
+static uint64_t digest_in_hex(const char *value)
+{
+    return strtoull(value, NULL, 16);
+}
+
 /* The position of a row is its number in messages. The digest of an option without rules is 0. */
 static const struct {
     const char *name;
     uint64_t (*digest)(const char *value);
-    bool is_fixed; /* rule 5 */
+    bool is_fixed; /* rule 3 */
     const char *remedy;
 } kinds[KEY_RULES] = {
-    [RULE_KEEP] = {"keep", digest_of_words, false,
-                   "CONFIG SET keep changes all nodes. Write the same into their files"},
-    {"herd-protect", digest_of_protect, false,
-     "CONFIG SET herd-protect changes all nodes. Write the same into their files"},
-    {"max-age", digest_of_limits, false, "Set the same at each node, as corral follow does"},
+    [RULE_KEEP] = {"keep", digest_of_words, false, "CONFIG SET keep changes all nodes"},
+    {"herd-protect", digest_of_protect, false, "CONFIG SET herd-protect changes all nodes"},
+    {"max-age", digest_of_limits, false, "CONFIG SET max-age changes all nodes"},
     [KEY_RULE_STANDBY] = {"standby", digest_of_standby, true, "Start all nodes with the same value"},
+    [KEY_RULE_USERS] = {"ACL", digest_in_hex, true,
+                        "Give all nodes the same users and requirepass, or set them with commands"},
 };
 
 static uint64_t digest_now(const struct options *o, unsigned rule)
@@ -126,6 +137,14 @@ static uint64_t digest_now(const struct options *o, unsigned rule)
 
     CHECK(options_get(o, kinds[rule].name, value));
     return kinds[rule].digest(value);
+}
+
+static void value_now(struct server *server, unsigned rule, char value[OPTION_VALUE_MAX])
+{
+    if (rule == KEY_RULE_USERS)
+        snprintf(value, OPTION_VALUE_MAX, "%016llx", (unsigned long long)settings_users_digest(server));
+    else
+        CHECK(options_get(&server->options, kinds[rule].name, value));
 }
 
 /* ---- the rules of this node ---- */
@@ -137,12 +156,11 @@ struct key_rules *key_rules_new(const struct options *o)
     if (k == NULL)
         return NULL;
     k->generation = k->started_us = (uint64_t)clock_now_us();
-    for (unsigned i = 0; i < KEY_RULES; i++) {
+    for (unsigned i = 0; i < KEY_RULE_USERS; i++) {
         uint64_t digest = digest_now(o, i);
 
         if (digest != 0)
-            k->of[i] =
-                (struct rule){.version = {FROM_START, k->started_us, digest}, .seen_us = k->started_us};
+            k->of[i].version = (struct version){FROM_START, k->started_us, digest};
     }
     return k;
 }
@@ -153,40 +171,37 @@ void key_rules_free(struct key_rules **rules)
     *rules = NULL;
 }
 
-void key_rules_were_set(struct server *server, const char *name, bool at_all_nodes)
+/* Brings the versions up to date with the settings. Returns the generation. */
+static uint64_t follow_settings(struct server *server)
 {
     struct key_rules *k = server->key_rules;
+    uint64_t pauses = pause_changes(server);
 
-    for (unsigned i = 0; i < KEY_RULES; i++) {
+    for (unsigned i = 0; i < KEY_RULE_STANDBY; i++) {
+        struct setting_version now = settings_version(server, kinds[i].name);
         struct rule *r = &k->of[i];
-        uint64_t now;
 
-        if (strcmp(name, kinds[i].name) != 0)
+        if (now.serial == r->serial || now.scope < SCOPE_NODE)
             continue;
-        now = (uint64_t)clock_now_us();
-        r->seen_us = now > r->seen_us ? now : r->seen_us + 1;
-        r->version =
-            (struct version){at_all_nodes ? FROM_ALL : FROM_ONE, r->seen_us, digest_now(&server->options, i)};
+        r->serial = now.serial;
         r->taken = false;
-        k->generation++;
+        if (now.scope == SCOPE_CLUSTER)
+            r->version = (struct version){FROM_ALL, now.set_us, digest_now(&server->options, i)};
+        else
+            r->version =
+                (struct version){FROM_ONE, (uint64_t)clock_now_us(), digest_now(&server->options, i)};
     }
-}
-
-/* Begins a new generation after CLIENT PAUSE or UNPAUSE. Returns the generation. */
-static uint64_t follow_pause(struct server *server)
-{
-    struct key_rules *k = server->key_rules;
-    uint64_t changes = pause_changes(server);
-
-    k->generation += changes != k->pause_changes;
-    k->pause_changes = changes;
-    return k->generation;
+    k->of[KEY_RULE_USERS].version.digest = settings_users_digest(server);
+    k->generation += server->last_loss.us != k->last_loss_us || pauses != k->pause_changes;
+    k->pause_changes = pauses;
+    k->last_loss_us = server->last_loss.us;
+    return k->generation + settings_generation(server);
 }
 
 struct rules_summary key_rules_summary(struct server *server)
 {
     LOCKED(&server->options_lock);
-    struct rules_summary summary = {.generation = follow_pause(server)};
+    struct rules_summary summary = {.generation = follow_settings(server)};
 
     for (unsigned i = 0; i < KEY_RULES; i++)
         summary.digests[i] = server->key_rules->of[i].version.digest;
@@ -197,27 +212,30 @@ uint64_t key_rules_keep_set_us(struct server *server)
 {
     LOCKED(&server->options_lock);
 
+    (void)follow_settings(server);
     return server->key_rules->of[RULE_KEEP].version.set_us;
 }
 
 /* ---- messages ---- */
 
-static void follow_last_loss(struct server *server)
-{
-    struct key_rules *k = server->key_rules;
-    uint64_t us = server->last_loss.us;
-
-    k->generation += us != k->last_loss_us;
-    k->last_loss_us = us;
-}
-
-static void put_entry(struct out *to, unsigned number, enum origin origin, uint64_t us, const char *value)
+static void put_entry(struct out *to, unsigned number, unsigned origin, uint64_t us, struct slice value)
 {
     uint8_t head[RULE_HEAD] = {(uint8_t)number, (uint8_t)origin};
 
-    number_put(number_put(head + 2, us, 8), strlen(value), 2);
+    number_put(number_put(head + 2, us, 8), value.len, 2);
     out_append(to, head, sizeof head);
-    out_append(to, value, strlen(value));
+    out_append(to, value.data, value.len);
+}
+
+static void put_settings(struct server *server, struct out *to)
+{
+    struct out all = {0};
+
+    settings_put(server, &all);
+    to->failed |= all.failed;
+    for (size_t at = 0; at < all.len && !all.failed; at += UINT16_MAX)
+        put_entry(to, ENTRY_SETTINGS, 0, 0, (struct slice){all.data + at, MIN(all.len - at, UINT16_MAX)});
+    out_free(&all);
 }
 
 static void put_pause(struct server *server, struct out *to)
@@ -234,22 +252,28 @@ uint64_t key_rules_put(struct server *server, struct out *to)
     uint8_t head[GENERATION_BYTES];
     char value[OPTION_VALUE_MAX];
     LOCKED(&server->options_lock);
+    uint64_t generation = follow_settings(server);
 
-    follow_last_loss(server);
-    number_put(head, follow_pause(server), GENERATION_BYTES);
+    number_put(head, generation, GENERATION_BYTES);
     out_append(to, head, GENERATION_BYTES);
     for (unsigned i = 0; i < KEY_RULES; i++) {
-        CHECK(options_get(&server->options, kinds[i].name, value));
-        put_entry(to, i, k->of[i].version.origin, k->of[i].version.set_us, value);
+        value_now(server, i, value);
+        put_entry(to, i, k->of[i].version.origin, k->of[i].version.set_us, slice_of(value));
     }
     if (k->last_loss_us != 0)
-        put_entry(to, ENTRY_LAST_LOSS, FROM_NOWHERE, k->last_loss_us, "");
+        put_entry(to, ENTRY_LAST_LOSS, 0, k->last_loss_us, slice_of(""));
     if (k->pause_changes != 0)
         put_pause(server, to);
-    return k->generation;
+    put_settings(server, to);
+    return generation;
 }
 
-/* Returns true if the value of another node replaces the own one: rules 1 to 3. */
+void key_rules_put_standing(struct out *to, struct rules_standing standing)
+{
+    put_entry(to, ENTRY_STANDING, standing.flags, standing.members, slice_of(""));
+}
+
+/* Returns true if the value of another node replaces the own one: rules 2 and 4. */
 static bool is_replaced(const struct key_rules *k, const struct rule *own, const struct version *other)
 {
     bool is_later = other->set_us > own->version.set_us;
@@ -264,86 +288,89 @@ static bool is_replaced(const struct key_rules *k, const struct rule *own, const
             (other->origin == FROM_START || (other->origin == FROM_ONE && other->set_us < k->started_us)));
 }
 
-/* Returns false if this node cannot use the value. The old one stays then, and the nodes go on to differ. */
-static bool apply(struct server *server, const char *name, const char *value)
-{
-    char before[OPTION_VALUE_MAX];
-    struct option_error err;
-
-    CHECK(options_get(&server->options, name, before));
-    if (options_change(&server->options, name, value, &err) != OPTION_OK)
-        return false;
-    if (server_apply_option(server, name) != NULL) {
-        (void)options_change(&server->options, name, before, &err);
-        return false;
-    }
-    log_event(LOG_LEVEL_NOTICE, "rule_taken", "option=%s value=\"%s\"", name, LOG_STRING(value));
-    return true;
-}
-
-/* A node that starts with max-age asks the others which changes have arrived, so that it need not drop the
- * keys that it gets from them. The same is right for one that takes the option, as long as it has no keys. */
-static void ask_for_reports(struct server *server)
-{
-    struct store_stats stats;
-
-    store_stats(server->store, &stats);
-    if (stats.items == 0 && store_followed(server->store) != NULL)
-        followed_ask_others(store_followed(server->store));
-}
-
 static void hear(struct server *server, unsigned rule, const struct version *other, const char *value)
 {
     struct key_rules *k = server->key_rules;
     struct rule *own = &k->of[rule];
 
-    if (other->set_us > own->seen_us)
-        own->seen_us = other->set_us;
-    if (kinds[rule].is_fixed || !is_replaced(k, own, other))
+    if (kinds[rule].is_fixed || !is_replaced(k, own, other) ||
+        !settings_adopt(server, kinds[rule].name, value,
+                        other->origin == FROM_ALL ? SCOPE_CLUSTER : SCOPE_ADOPTED, other->set_us))
         return;
-    if (other->digest != own->version.digest) {
-        if (!apply(server, kinds[rule].name, value))
-            return;
-        if (kinds[rule].digest == digest_of_limits)
-            ask_for_reports(server);
-    }
     own->version = *other;
     own->taken = true;
-    k->generation++;
 }
 
-bool key_rules_take(struct server *server, struct slice message, struct rules_summary *theirs)
+struct entry_of_rules {
+    unsigned number, origin;
+    uint64_t us;
+    struct slice value;
+};
+
+static bool cut_entry(struct slice *left, struct entry_of_rules *e)
+{
+    const uint8_t *head = left->data;
+    size_t len;
+
+    if (left->len < RULE_HEAD || (len = (size_t)number_get(head + 10, 2)) > left->len - RULE_HEAD)
+        return false;
+    *e = (struct entry_of_rules){head[0], head[1], number_get(head + 2, 8), {head + RULE_HEAD, len}};
+    *left = (struct slice){head + RULE_HEAD + len, left->len - RULE_HEAD - len};
+    return true;
+}
+
+static bool take_settings(struct worker *w, struct slice left, struct rules_summary *theirs)
+{
+    struct entry_of_rules e;
+    struct out all = {0};
+    bool good;
+
+    while (cut_entry(&left, &e)) {
+        if (e.number == ENTRY_SETTINGS)
+            out_append(&all, e.value.data, e.value.len);
+        else if (e.number == ENTRY_STANDING)
+            theirs->standing = (struct rules_standing){(uint8_t)e.origin, e.us};
+    }
+    good =
+        left.len == 0 && !all.failed && (all.len == 0 || settings_take(w, (struct slice){all.data, all.len}));
+    out_free(&all);
+    return good;
+}
+
+static void take_rules(struct server *server, struct slice left, struct rules_summary *theirs)
 {
     char value[OPTION_VALUE_MAX];
-    size_t at = GENERATION_BYTES;
+    struct entry_of_rules e;
     LOCKED(&server->options_lock);
 
-    if (message.len < at)
+    (void)follow_settings(server);
+    while (cut_entry(&left, &e)) {
+        if (e.number == ENTRY_LAST_LOSS)
+            last_loss_merge(&server->last_loss, e.us, (uint64_t)clock_now_us());
+        if (e.number == ENTRY_PAUSE && e.value.len == PAUSE_STATE_BYTES)
+            pause_take_state(server, e.value.data);
+        if (e.number >= KEY_RULES || e.origin >= ORIGINS || e.value.len >= sizeof value)
+            continue;
+        snprintf(value, sizeof value, "%.*s", (int)e.value.len, (const char *)e.value.data);
+        theirs->digests[e.number] = kinds[e.number].digest(value);
+        if (e.origin != FROM_ALL || theirs->standing.flags == 0)
+            hear(server, e.number, &(struct version){(enum origin)e.origin, e.us, theirs->digests[e.number]},
+                 value);
+    }
+}
+
+bool key_rules_take(struct worker *w, struct slice message, struct rules_summary *theirs)
+{
+    struct slice entries;
+
+    if (message.len < GENERATION_BYTES)
         return false;
     *theirs = (struct rules_summary){.generation = number_get(message.data, GENERATION_BYTES)};
-    while (message.len - at >= RULE_HEAD) {
-        const uint8_t *head = message.data + at;
-        size_t len = (size_t)number_get(head + 10, 2);
-        unsigned rule = head[0];
-
-        if (len > message.len - at - RULE_HEAD)
-            return false;
-        at += RULE_HEAD + len;
-        if (rule == ENTRY_LAST_LOSS) {
-            last_loss_merge(&server->last_loss, number_get(head + 2, 8), (uint64_t)clock_now_us());
-            follow_last_loss(server);
-            continue;
-        }
-        if (rule == ENTRY_PAUSE && len == PAUSE_STATE_BYTES)
-            pause_take_state(server, head + RULE_HEAD);
-        if (rule >= KEY_RULES || head[1] >= ORIGINS || len >= sizeof value)
-            continue; /* from a later version */
-        snprintf(value, sizeof value, "%.*s", (int)len, (const char *)head + RULE_HEAD);
-        theirs->digests[rule] = kinds[rule].digest(value);
-        hear(server, rule,
-             &(struct version){(enum origin)head[1], number_get(head + 2, 8), theirs->digests[rule]}, value);
-    }
-    return at == message.len;
+    entries = (struct slice){message.data + GENERATION_BYTES, message.len - GENERATION_BYTES};
+    if (!take_settings(w, entries, theirs))
+        return false;
+    take_rules(w->server, entries, theirs);
+    return true;
 }
 
 /* ---- differences ---- */
@@ -354,7 +381,8 @@ void key_rules_differ(struct server *server, unsigned rule, unsigned nodes, cons
     char value[OPTION_VALUE_MAX];
     LOCKED(&server->options_lock);
 
-    if (nodes > 0 && r->differing == 0 && options_get(&server->options, kinds[rule].name, value))
+    value_now(server, rule, value);
+    if (nodes > 0 && r->differing == 0)
         log_event(LOG_LEVEL_WARNING, "rules_differ", "option=%s here=\"%s\" nodes=%u addr=%s: %s",
                   kinds[rule].name, LOG_STRING(value), nodes, address, kinds[rule].remedy);
     else if (nodes == 0 && r->differing > 0)

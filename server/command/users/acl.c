@@ -5,6 +5,7 @@
 #include "server/core/login/denied.h"
 #include "server/core/login/session_user.h"
 #include "server/command/handlers.h"
+#include "server/command/settings/settings.h"
 #include "server/command/users/permit.h"
 #include "server/command/users/user_files.h"
 
@@ -151,10 +152,16 @@ static void acl_dryrun(struct exec *x, struct request *rq)
 static void acl_setuser(struct exec *x, struct request *rq)
 {
     char err[512];
-    bool began = users_begin(x), good;
+    bool began, good;
 
+    if (!settings_may_change(x))
+        return;
+    began = users_begin(x);
     good = users_change(x->server->users, rq->argv[2], rq->argv + 3, rq->argc - 3, err, sizeof err);
+    if (good)
+        users_note_change(x, rq->argv[2], rq->argv + 3, rq->argc - 3);
     users_end(x, began);
+    settings_publish(x);
     if (good)
         reply_ok(x);
     else
@@ -172,10 +179,15 @@ static void acl_deluser(struct exec *x, struct request *rq)
             return;
         }
     }
+    if (!settings_may_change(x))
+        return;
     began = users_begin(x);
-    for (uint32_t i = 2; i < rq->argc; i++)
+    for (uint32_t i = 2; i < rq->argc; i++) {
         removed += users_remove(x->server->users, rq->argv[i]);
+        users_note_change(x, rq->argv[i], NULL, 0);
+    }
     users_end(x, began);
+    settings_publish(x);
     reply_integer(x, removed);
 }
 

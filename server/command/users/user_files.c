@@ -12,6 +12,7 @@
 #include "server/core/login/denied.h"
 #include "server/core/login/session_user.h"
 #include "server/command/run.h"
+#include "server/command/settings/settings.h"
 #include "server/command/users/needs.h"
 #include "server/net/conn.h"
 #include "server/push/pubsub.h"
@@ -37,6 +38,13 @@ void users_end(struct exec *x, bool began)
         command_end_alone(x);
 }
 
+void users_note_change(struct exec *x, struct slice name, const struct slice *rules, size_t rules_len)
+{
+    LOCKED(&x->server->options_lock);
+
+    settings_note_user(x, name, rules, rules_len);
+}
+
 void users_take_password(struct exec *x)
 {
     char password[OPTION_VALUE_MAX];
@@ -49,6 +57,8 @@ void users_take_password(struct exec *x)
     if (!users_set_password(x->server->users, slice_of(password)))
         log_event(LOG_LEVEL_WARNING, "requirepass_refused",
                   "reason=\"out of memory\": the old password stays in use");
+    users_note_change(x, slice_of("default"),
+                      (struct slice[]){slice_of("resetpass"), slice_of(x->server->users->password)}, 2);
     users_end(x, began);
 }
 
@@ -63,9 +73,10 @@ static bool may_hear(void *arg, enum pubsub_kind kind, struct slice name)
 
 static bool may_stay(const struct session *s)
 {
-    if (s->user == NULL)
+    if (s->user == NULL || (s->close_after_reply && s->user->gone)) /* it has deleted its own user */
         return true;
-    if (s->user->gone)
+    if (s->user->gone ||
+        (s->authenticated && s->early_login != 0 && s->early_login != s->user->late_revocations + 1))
         return false;
     return !(s->modes & SESSION_LIMITED) || s->push == NULL ||
            pubsub_all_are(s->push, may_hear, s->user->rights);
@@ -106,6 +117,22 @@ static char *read_file(struct server *server, bool starts, char **errors)
     return text;
 }
 
+char *users_read_file(struct server *server)
+{
+    char *errors = NULL,
+         *text = server->options.aclfile[0] != '\0' ? read_file(server, false, &errors) : NULL;
+
+    free(errors);
+    return text;
+}
+
+static void note_loaded(struct server *server, struct exec *x)
+{
+    LOCKED(&server->options_lock);
+
+    settings_note_loaded(server, x);
+}
+
 void users_reload(struct worker *w)
 {
     struct server *server = w->server;
@@ -118,6 +145,8 @@ void users_reload(struct worker *w)
         gate_enter(server->gate, w->index);
         gate_close(server->gate, w->index);
         good = users_read_changes(server->users, server->options.aclfile, text, " \t\r", &errors);
+        if (good)
+            note_loaded(server, NULL);
         users_changed(server);
         gate_open(server->gate, w->index);
         gate_leave(server->gate, w->index);
@@ -191,16 +220,19 @@ static struct slow_job *make_load(struct exec *x)
 
 void users_load(struct exec *x)
 {
-    struct file_job *f = (struct file_job *)slow_job_result(x, make_load);
+    struct file_job *f;
     bool good = false;
 
-    if (f == NULL)
+    if (!settings_may_change(x) || (f = (struct file_job *)slow_job_result(x, make_load)) == NULL)
         return;
     if (f->read != NULL) {
         bool began = users_begin(x);
 
         good = users_read(x->server->users, x->options->aclfile, f->read, " \t\r", &f->errors);
+        if (good)
+            note_loaded(x->server, x);
         users_end(x, began);
+        settings_publish(x);
     }
     if (good)
         reply_ok(x);
@@ -238,6 +270,9 @@ void users_save(struct exec *x)
     if (f->written) {
         bool began = users_begin(x);
 
+        pthread_mutex_lock(&x->server->options_lock);
+        settings_note_saved(x->server, f->to_write);
+        pthread_mutex_unlock(&x->server->options_lock);
         users_note_file(x->server->users, f->to_write);
         users_end(x, began);
         reply_ok(x);

@@ -2,6 +2,7 @@
 
 #include <sodium.h>
 
+#include "server/access/rights.h"
 #include "server/base/escape.h"
 #include "server/base/log.h"
 #include "server/core/login/denied.h"
@@ -23,14 +24,14 @@ bool sentinel_password_set(struct server *server)
 /* Compares hashes, so that the time tells nothing about the password. */
 bool sentinel_password_fits(struct server *server, struct slice password)
 {
-    unsigned char sent[crypto_hash_sha256_BYTES], right[crypto_hash_sha256_BYTES];
+    char sent[HASHED_PASSWORD_MAX], right[HASHED_PASSWORD_MAX];
     struct slice option;
 
-    crypto_hash_sha256(sent, password.data, password.len);
+    password_hashed(password, sent);
     LOCKED(&server->options_lock);
     option = slice_of(server->options.sentinel_password);
-    crypto_hash_sha256(right, option.data, option.len);
-    return option.len == 0 || sodium_memcmp(sent, right, sizeof sent) == 0;
+    password_hashed(option, right);
+    return option.len == 0 || (!password_is_hashed(password) && sodium_memcmp(sent, right, sizeof sent) == 0);
 }
 
 bool sentinel_lets_in(struct server *server, struct session *s)

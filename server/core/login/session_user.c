@@ -2,6 +2,13 @@
 
 #include "server/core/clients.h"
 
+static void note_login(const struct server *server, struct session *s)
+{
+    bool is_behind = atomic_load_explicit(&server->modes, memory_order_relaxed) & SERVER_BEHIND;
+
+    s->early_login = is_behind && s->user != NULL ? s->user->late_revocations + 1 : 0;
+}
+
 void session_set_user(struct server *server, struct session *s, struct user *user)
 {
     struct user *before = s->user;
@@ -12,6 +19,7 @@ void session_set_user(struct server *server, struct session *s, struct user *use
     s->user = user;
     clients_unlock_session(server->registry, s);
     user_unpin(&before);
+    note_login(server, s);
     session_look_at_user(s);
 }
 
@@ -28,6 +36,7 @@ void session_log_in_as(struct server *server, struct session *s, struct slice na
 void session_greet(struct server *server, struct session *s)
 {
     s->user = user_pin(server->default_user);
+    note_login(server, s);
     if (atomic_load_explicit(&server->default_limited, memory_order_relaxed))
         s->modes |= SESSION_LIMITED;
 }

@@ -3,6 +3,7 @@
 #include <poll.h>
 #include <stdio.h>
 
+#include "server/access/rights.h"
 #include "server/base/check.h"
 #include "server/base/escape.h"
 #include "server/base/log.h"
@@ -30,6 +31,28 @@ const struct cluster_identity *control_identity(const struct control *c)
 struct secrets *control_secrets(const struct control *c)
 {
     return c->secrets;
+}
+
+void control_password_is_agreed(struct control *c)
+{
+    c->password_is_agreed = true;
+}
+
+bool control_view_has_quorum(const struct control *c, const struct view *view)
+{
+    return c->quorum_view == view->hash;
+}
+
+bool control_grants_only_to_members(const struct control *c)
+{
+    int64_t known_ms = c->members_only_ms;
+
+    return known_ms != 0 && clock_ticks_ms() - known_ms <= c->server->options.cluster_lease_ms / 2;
+}
+
+const char *control_state_path(const struct control *c)
+{
+    return c->state_path;
 }
 
 struct losses *control_losses(const struct server *server)
@@ -60,9 +83,46 @@ bool control_derive_secret(struct control *c, bool alone)
     pthread_mutex_lock(&server->options_lock);
     snprintf(password, sizeof password, "%s", server->options.requirepass);
     pthread_mutex_unlock(&server->options_lock);
-    ok = secrets_derive(c->secrets, server->options.cluster_name, password, alone, clock_ticks_ms());
+    /* Only the hash of a saved password is known, but the state file has its key. */
+    ok = (password_is_hashed(slice_of(password)) && c->cluster != NULL) ||
+         secrets_derive(c->secrets, server->options.cluster_name, password, alone, clock_ticks_ms());
     explicit_bzero(password, sizeof password);
     return ok;
+}
+
+/* Returns true if another node is known to have at least this state. */
+static bool knows_other(struct control *c, enum member_state least)
+{
+    const struct record *r;
+    uint32_t cursor = 0;
+
+    while ((r = membership_next(cluster_membership(c->cluster), &cursor)) != NULL) {
+        if (!node_id_equals(&r->id, &c->self) && r->state >= least)
+            return true;
+    }
+    return false;
+}
+
+static void save_secret(struct control *c)
+{
+    secrets_print(c->secrets, c->state.secret);
+    if (c->writer != NULL)
+        state_writer_give(c->writer, &c->state);
+}
+
+/* An absent node does not have the new password, so the old key stays in use until it is back or forgotten.
+ */
+static void follow_password(struct control *c, int64_t now)
+{
+    if (c->password_is_agreed && c->writer != NULL && !knows_other(c, MEMBER_SUSPECT)) {
+        c->password_is_agreed = false;
+        secrets_agree(c->secrets, now);
+    }
+    if (!secrets_step(c->secrets, real_transport_take_other_key(c->transport), now))
+        return;
+    log_event(LOG_LEVEL_NOTICE, "cluster_secret_changing",
+              "limit_s=%d: the old password's key is removed then", SECRETS_STEP_MS / 1000);
+    save_secret(c);
 }
 
 /* After SIGHUP: reads the keys of cluster-secret-file again, or derives the key from the present password. */
@@ -72,13 +132,10 @@ static void reload(struct control *c)
     char err[160];
 
     if (path[0] == '\0') {
-        if (!control_derive_secret(c, !control_sees_others(c, 0)))
+        if (!control_derive_secret(c, !knows_other(c, MEMBER_ALIVE)))
             log_event(LOG_LEVEL_WARNING, "cluster_secret_refused",
                       "reason=\"no memory\": the key of the old password stays in use");
-        else if (secrets_changing(c->secrets))
-            log_event(LOG_LEVEL_NOTICE, "cluster_secret_changing",
-                      "limit_s=%d: the secret depends on requirepass, so change that on the other nodes now",
-                      SECRETS_STEP_MS / 1000);
+        save_secret(c);
     } else if (secrets_load(c->secrets, path, err, sizeof err)) {
         uint32_t ids[KEYS_MAX];
         size_t count = keyring_list(secrets_ring(c->secrets), ids);
@@ -191,6 +248,14 @@ static void show(struct control *c, int64_t now)
                     (int64_t)c->server->options.cluster_lease_ms * 5 / 4);
 }
 
+static void note_voters(struct control *c, int64_t now)
+{
+    int64_t lease_us = (int64_t)c->server->options.cluster_lease_ms * 1000;
+
+    c->quorum_view = cluster_view_has_quorum(c->cluster) ? cluster_state(c->cluster)->view->hash : 0;
+    c->members_only_ms = cluster_grants_only_to_members(c->cluster, 2 * lease_us) ? now : 0;
+}
+
 static void turn(struct control *c, int limit_ms)
 {
     struct pollfd fds[] = {{.fd = c->eventfd, .events = POLLIN},
@@ -212,7 +277,8 @@ static void turn(struct control *c, int limit_ms)
         standbys_turn(c);
     now = clock_ticks_ms();
     identity_keep(c, now);
-    secrets_step(c->secrets, now);
+    note_voters(c, now);
+    follow_password(c, now);
     if (secrets_version(c->secrets) != c->keys) {
         c->keys = secrets_version(c->secrets);
         server_wake_workers(c->server); /* workers then end the links whose key was removed */

@@ -55,6 +55,15 @@ enum control_answer control_voters_lost(struct control *control);
 /* Called after SIGHUP: reads cluster-secret-file again. */
 void control_reload(struct control *control);
 
+/* All nodes have the present requirepass, and have saved it. */
+void control_password_is_agreed(struct control *control);
+/* Returns true if this is the present view, and its members include a majority of the voters. */
+bool control_view_has_quorum(const struct control *control, const struct view *view);
+/* Returns true if this node has granted leases only to members for two leases, and knew this half a lease ago
+ * or later. */
+bool control_grants_only_to_members(const struct control *control);
+/* Returns the path of the state file, or "". */
+const char *control_state_path(const struct control *control);
 /* Begins to hand all granules over to the other nodes. The node stops when this is done, or when
  * cluster-drain-timeout is over. Returns false, and begins nothing, if there is no other node or no time
  * for it. */

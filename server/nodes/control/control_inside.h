@@ -68,6 +68,10 @@ struct control {
     struct announce place;
     struct cluster_identity identity;
     struct node_id self;
+    _Atomic bool password_is_agreed; /* see control_password_is_agreed() */
+    _Atomic uint64_t quorum_view;    /* the hash of the view if it has a majority of the voters, or 0 */
+    _Atomic int64_t
+        members_only_ms; /* when only members had last asked for leases for two leases; 0: not so */
     struct secrets *secrets;
     uint64_t keys; /* version of the keys that the workers know */
     struct real_transport *transport;

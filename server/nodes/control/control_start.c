@@ -153,6 +153,8 @@ bool control_open(struct server *server, char *err, size_t err_len)
     if ((c->local = store_local_new(server->store)) == NULL)
         return false;
     identity_remember(c);
+    secrets_recall(c->secrets, c->state.secret);
+    secrets_print(c->secrets, c->state.secret);
     /* The time differs even if an old copy of the state file has been restored. */
     clients_spread_ids(server->registry,
                        XXH3_64bits_withSeed(&c->self, sizeof c->self, (uint64_t)clock_now_us()));

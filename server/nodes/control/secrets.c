@@ -16,9 +16,12 @@ struct secrets {
     struct keyring *ring;
     pthread_mutex_t lock; /* held while the keyring changes, and while other threads read it */
     _Atomic uint64_t version;
-    int kept;      /* for the file: see secret_file_read() */
-    uint32_t next; /* id of the key that follows from a new password */
-    /* when this key will be used, and when all others will be removed; 0: this is done */
+    int kept; /* for the file: see secret_file_read() */
+    /* Only for keys that follow from passwords: */
+    uint8_t configured[KEY_BYTES];
+    uint32_t ids[KEYS_MAX]; /* the oldest one is the first */
+    size_t ids_len;
+    /* when the latest key will be used, and when those before the one in use will be removed; 0: never */
     int64_t use_ms, end_ms;
 };
 
@@ -46,6 +49,7 @@ void secrets_free(struct secrets **secrets)
     if (s->kept >= 0)
         close(s->kept);
     pthread_mutex_destroy(&s->lock);
+    sodium_memzero(s->configured, KEY_BYTES);
     free(s);
 }
 
@@ -135,47 +139,148 @@ static bool make_key(const char *cluster_name, const char *password, uint8_t key
                          crypto_pwhash_ALG_ARGON2ID13) == 0;
 }
 
+static size_t place_of(const struct secrets *s, uint32_t id)
+{
+    size_t at = 0;
+
+    while (at < s->ids_len && s->ids[at] != id)
+        at++;
+    return at;
+}
+
+static size_t place_in_use(const struct secrets *s)
+{
+    uint32_t id = 0;
+
+    (void)keyring_current(s->ring, &id);
+    return place_of(s, id);
+}
+
+static void unlist(struct secrets *s, size_t at)
+{
+    memmove(&s->ids[at], &s->ids[at + 1], (--s->ids_len - at) * sizeof *s->ids);
+}
+
+static void remove_key(struct secrets *s, size_t at)
+{
+    CHECK(keyring_remove(s->ring, s->ids[at]) == KEYRING_DONE);
+    unlist(s, at);
+    atomic_fetch_add_explicit(&s->version, 1, memory_order_release);
+}
+
+/* Makes this key the latest one. */
+static void add_key(struct secrets *s, const uint8_t key[KEY_BYTES])
+{
+    uint32_t id;
+    LOCKED(&s->lock);
+
+    if (s->ids_len == KEYS_MAX)
+        remove_key(s, place_in_use(s) == 0);
+    if (keyring_install(s->ring, key, &id) != KEYRING_DONE)
+        return;
+    if (place_of(s, id) + 1 != s->ids_len)
+        s->use_ms = 0; /* the nodes have agreed on another password */
+    if (place_of(s, id) < s->ids_len)
+        unlist(s, place_of(s, id));
+    s->ids[s->ids_len++] = id;
+}
+
+static void use_key(struct secrets *s, size_t at, int64_t end_ms)
+{
+    LOCKED(&s->lock);
+
+    CHECK(keyring_use(s->ring, s->ids[at]) == KEYRING_DONE);
+    s->end_ms = end_ms;
+}
+
 bool secrets_derive(struct secrets *s, const char *cluster_name, const char *password, bool alone,
                     int64_t now_ms)
 {
     uint8_t key[KEY_BYTES];
-    uint32_t used;
-    bool first;
 
     if (!make_key(cluster_name, password, key))
         return false;
-    pthread_mutex_lock(&s->lock);
-    first = keyring_current(s->ring, &used) == NULL;
-    if (keyring_install(s->ring, key, &s->next) == KEYRING_FULL) {
-        forget_others(s->ring, NULL, 0); /* keys of passwords that were set in the last seconds */
-        CHECK(keyring_install(s->ring, key, &s->next) == KEYRING_DONE);
-    }
-    if (!first && (used != s->next || s->end_ms != 0)) {
-        s->use_ms = alone ? now_ms : now_ms + SECRETS_STEP_MS;
-        s->end_ms = alone ? now_ms : s->use_ms + SECRETS_STEP_MS;
-    }
-    pthread_mutex_unlock(&s->lock);
+    if (s->ids_len == 0)
+        memcpy(s->configured, key, KEY_BYTES);
+    add_key(s, key);
     sodium_memzero(key, sizeof key);
-    secrets_step(s, now_ms);
+    if (alone) {
+        use_key(s, s->ids_len - 1, now_ms);
+        (void)secrets_step(s, 0, now_ms);
+    }
     return true;
 }
 
-bool secrets_changing(const struct secrets *s)
+void secrets_agree(struct secrets *s, int64_t now_ms)
 {
-    return s->end_ms != 0;
+    if (s->ids_len > 1)
+        s->use_ms = now_ms + SECRETS_STEP_MS;
 }
 
-void secrets_step(struct secrets *s, int64_t now_ms)
+bool secrets_step(struct secrets *s, uint32_t heard, int64_t now_ms)
 {
-    if (s->end_ms == 0 || now_ms < s->use_ms)
-        return;
-    LOCKED(&s->lock);
-    CHECK(keyring_use(s->ring, s->next) == KEYRING_DONE);
-    if (now_ms >= s->end_ms) {
-        s->end_ms = 0;
-        forget_others(s->ring, NULL, 0);
-        atomic_fetch_add_explicit(&s->version, 1, memory_order_release);
+    size_t at = place_of(s, heard);
+    bool changes;
+
+    if (s->use_ms != 0 && now_ms >= s->use_ms) {
+        s->use_ms = 0;
+        at = s->ids_len - 1;
+        s->end_ms = now_ms + SECRETS_STEP_MS;
     }
+    if ((changes = at < s->ids_len && at > place_in_use(s)))
+        use_key(s, at, now_ms + SECRETS_STEP_MS);
+    if (s->end_ms != 0 && now_ms >= s->end_ms) {
+        LOCKED(&s->lock);
+
+        s->end_ms = 0;
+        while (place_in_use(s) > 0)
+            remove_key(s, 0);
+    }
+    return changes;
+}
+
+/* The form in the state file. */
+struct sealed_keys {
+    uint8_t nonce[crypto_secretbox_NONCEBYTES], box[crypto_secretbox_MACBYTES + 2 * KEY_BYTES];
+};
+_Static_assert(SECRETS_TEXT_MAX == 2 * sizeof(struct sealed_keys) + 1, "");
+
+void secrets_print(struct secrets *s, char text[SECRETS_TEXT_MAX])
+{
+    uint8_t keys[2][KEY_BYTES];
+    struct sealed_keys sealed;
+
+    text[0] = '\0';
+    if (s->ids_len == 0)
+        return;
+    memcpy(keys[0], keyring_current(s->ring, &(uint32_t){0}), KEY_BYTES);
+    memcpy(keys[1], keyring_find(s->ring, s->ids[s->ids_len - 1]), KEY_BYTES);
+    if (s->ids_len > 1 || sodium_memcmp(keys[0], s->configured, KEY_BYTES) != 0) {
+        randombytes_buf(sealed.nonce, sizeof sealed.nonce);
+        crypto_secretbox_easy(sealed.box, (const uint8_t *)keys, sizeof keys, sealed.nonce, s->configured);
+        sodium_bin2hex(text, SECRETS_TEXT_MAX, (const uint8_t *)&sealed, sizeof sealed);
+    }
+    sodium_memzero(keys, sizeof keys);
+}
+
+void secrets_recall(struct secrets *s, const char *text)
+{
+    uint8_t keys[2][KEY_BYTES];
+    struct sealed_keys sealed;
+    size_t len;
+
+    if (s->ids_len == 0 ||
+        sodium_hex2bin((uint8_t *)&sealed, sizeof sealed, text, strlen(text), NULL, &len, NULL) != 0 ||
+        len != sizeof sealed ||
+        crypto_secretbox_open_easy((uint8_t *)keys, sealed.box, sizeof sealed.box, sealed.nonce,
+                                   s->configured) != 0)
+        return;
+    add_key(s, keys[0]);
+    use_key(s, s->ids_len - 1, 0);
+    while (place_in_use(s) > 0)
+        remove_key(s, 0);
+    add_key(s, keys[1]);
+    sodium_memzero(keys, sizeof keys);
 }
 
 /* ---- from a file ---- */

@@ -6,8 +6,9 @@
  * next one: add the new key in the second line, move it to the first line, remove the old key.
  *
  * Without a file, nodes on loopback compute the key from the cluster's name and requirepass. If the password
- * changes while a node runs, the node goes through the same three steps by itself, a few seconds apart. In
- * this time, change the password on the other nodes, too.
+ * changes while a node runs, the node accepts the new key, too. It uses that key only when another node does,
+ * or when all nodes have the password and can save the key. Otherwise, a node that restarts with the old
+ * password in its file could not join. A few seconds later, the older keys are removed.
  *
  * Only the thread that loads the keys may use the keyring directly. Other threads get copies. */
 #ifndef CORRAL_SECRETS_H
@@ -25,16 +26,22 @@ void secrets_free(struct secrets **secrets); /* wipes the keys */
  * not changed. */
 bool secrets_load(struct secrets *secrets, const char *path, char *err, size_t err_len);
 /* Computes the key from the cluster's name and the password. Everybody who knows both can do the same, so
- * this is only for nodes on loopback. The first key is used at once. A later one is only accepted at
- * first, and secrets_step() takes the other two steps. If there is no other node (`alone`), all steps are
- * taken at once. Returns false if memory is short; the keys have then not changed. */
+ * this is only for nodes on loopback. The first key is used at once. A later one is only accepted, unless
+ * there is no other node (`alone`). Returns false if memory is short; the keys have then not changed. */
 bool secrets_derive(struct secrets *secrets, const char *cluster_name, const char *password, bool alone,
                     int64_t now_ms);
-/* Takes the next step of a change when it is time. Call it regularly after secrets_derive(). */
-void secrets_step(struct secrets *secrets, int64_t now_ms);
+/* All nodes have the latest password, so its key will be used soon. */
+void secrets_agree(struct secrets *secrets, int64_t now_ms);
+/* Takes the next step of a change when it is time. `heard` is a key that another node uses, or 0. Call it
+ * regularly after secrets_derive(). Returns true if this node uses another key now. */
+bool secrets_step(struct secrets *secrets, uint32_t heard, int64_t now_ms);
 enum { SECRETS_STEP_MS = 3000 };
-/* Returns true while a change has steps left. */
-bool secrets_changing(const struct secrets *secrets);
+
+/* For the state file: the key in use and the latest one, encrypted with the key of the configured password.
+ * The text is "" if there is only that key. secrets_recall() ignores the text of another password. */
+enum { SECRETS_TEXT_MAX = 2 * (24 + 16 + 2 * KEY_BYTES) + 1 };
+void secrets_print(struct secrets *secrets, char text[SECRETS_TEXT_MAX]);
+void secrets_recall(struct secrets *secrets, const char *text);
 
 /* Returns the keyring, for the thread that loads the keys. It is valid as long as `secrets`. */
 const struct keyring *secrets_ring(const struct secrets *secrets);

@@ -19,8 +19,8 @@
 
 enum {
     LINE_BYTES = 256,
-    TEXT_BYTES =
-        512 + STATE_PEERS_MAX * (ADDRESS_TEXT_MAX + 8) + VOTER_SET_MAX * LINE_BYTES + STATE_VOTERS_BYTES,
+    TEXT_BYTES = 512 + LINE_BYTES + STATE_PEERS_MAX * (ADDRESS_TEXT_MAX + 8) + VOTER_SET_MAX * LINE_BYTES +
+                 STATE_VOTERS_BYTES,
 };
 
 bool node_id_from_text(struct slice text, struct node_id *id)
@@ -70,6 +70,8 @@ static bool read_line(char *line, struct state *state, struct seen *seen)
         return seen->boots = read_number(value, &state->boots);
     if (strcmp(line, "votes") == 0)
         return read_number(value, &state->votes);
+    if (strcmp(line, "secret") == 0)
+        return snprintf(state->secret, sizeof state->secret, "%s", value) > 0;
     if (strcmp(line, "peer") == 0 && state->peer_count < STATE_PEERS_MAX)
         return address_parse(value, &state->peers[state->peer_count++]);
     if (strcmp(line, "seed") == 0 && state->seed_count < VOTER_SET_MAX)
@@ -137,6 +139,8 @@ static size_t print(const struct state *state, char text[TEXT_BYTES])
                    id, state->boots);
     if (state->votes != 0)
         len += snprintf(text + len, TEXT_BYTES - (size_t)len, "votes %" PRIu64 "\n", state->votes);
+    if (state->secret[0] != '\0')
+        len += snprintf(text + len, TEXT_BYTES - (size_t)len, "secret %s\n", state->secret);
     for (size_t i = 0; i < state->peer_count; i++) {
         address_print(&state->peers[i], address);
         len += snprintf(text + len, TEXT_BYTES - (size_t)len, "peer %s\n", address);
@@ -149,11 +153,12 @@ static size_t print(const struct state *state, char text[TEXT_BYTES])
 /* Replaces the content of the file, in the blocks that it already has. */
 static bool overwrite(const char *path, int flags, const char *text, size_t len)
 {
-    int fd = open(path, O_WRONLY | O_CLOEXEC | flags, 0644);
+    int fd = open(path, O_WRONLY | O_CLOEXEC | flags, 0600);
     bool ok;
 
     if (fd < 0)
         return false;
+    (void)fchmod(fd, 0600); /* an earlier version may have created the file */
     ok = write(fd, text, len) == (ssize_t)len && ftruncate(fd, (off_t)len) == 0 && fsync(fd) == 0;
     return close(fd) == 0 && ok;
 }

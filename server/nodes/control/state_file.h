@@ -6,6 +6,7 @@
  *   votes 1763754000
  *   peer 10.0.0.1:7946
  *   seed 10.0.0.1:7946
+ *   secret 208 hex digits
  *
  * The lines about voters are described in state_voters.h. The new content is written to another file, which
  * then replaces the old one. So there is always a complete file. A separate thread writes it, because a slow
@@ -22,6 +23,7 @@
 #include "cluster/node_id.h"
 #include "cluster/voters/paxos.h"
 #include "protocol/bytes.h"
+#include "server/nodes/control/secrets.h"
 #include "server/options/announce.h"
 
 enum {
@@ -40,6 +42,7 @@ struct state {
     /* The seeds that named the first voters, until the voters have a record. See seeds_choose_voters(). */
     char seeds[VOTER_SET_MAX][SEED_TEXT_MAX];
     size_t seed_count;
+    char secret[SECRETS_TEXT_MAX]; /* see secrets_print() */
     struct voters_memory voters;
     uint64_t save; /* not in the file: the number of the last change of `voters` */
 };

@@ -2,7 +2,6 @@
 
 #include "server/base/log.h"
 #include "server/core/state.h"
-#include "server/command/operator/effects.h"
 #include "server/command/refuse.h"
 #include "server/nodes/remote/gather/admin_all.h"
 
@@ -14,8 +13,7 @@ bool peer_command_is_for_nodes(const struct command *c, const struct request *rq
         return c->asks != ASK_HERE_ONLY && c->asks != ASK_BY_QUEUE;
     if (!(c->flags & not_theirs) && keys_count(command_keys(c, rq)) > 0)
         return true;
-    return (command_flags(c, rq) & CMD_PASSABLE) || command_is_script(c) ||
-           (strcmp(c->name, "config") == 0 && config_is_for_nodes(rq));
+    return (command_flags(c, rq) & CMD_PASSABLE) || command_is_script(c);
 }
 
 bool peer_command_allowed(struct exec *x, const struct entry *e)

@@ -244,6 +244,39 @@ static struct plan postponed(struct exec *x, struct plan plan)
     return (struct plan){.where = PLAN_NODE, .node = ROUTE_NOBODY, .of_one_key = plan.of_one_key};
 }
 
+static bool uses_keys(const struct exec *x, const struct entry *e)
+{
+    const struct command *c = e->command;
+    const struct transaction *t = x->session->transaction;
+
+    if (c->asks == ASK_BY_QUEUE) {
+        for (const struct queued *q = in_multi(x) && !t->is_aborted ? t->first : NULL; q != NULL;
+             q = q->next) {
+            if (command_flags(q->command, &q->request) & (CMD_WRITE | CMD_READONLY))
+                return true;
+        }
+        return false;
+    }
+    if (in_multi(x) || c->asks == ASK_HERE_ONLY || c->asks == ASK_ALL_THERE || (c->flags & CMD_PUBSUB))
+        return false;
+    if (command_asks_all(c) || command_is_script(c))
+        return c->flags & (CMD_WRITE | CMD_READONLY);
+    return keys_count(command_keys(c, &e->request)) > 0;
+}
+
+/* A node that is behind may have outdated users and rules (news/rule_news.h). It still executes its part of a
+ * request for all nodes, because the other node has checked the user. */
+static struct plan while_behind(struct exec *x, const struct entry *e, struct plan plan)
+{
+    if (plan.where == PLAN_REFUSED || !uses_keys(x, e) ||
+        (x->asked != NULL && (x->asked->header.flags & PEER_LOCAL)))
+        return plan;
+    if (x->asked == NULL && !plan.of_one_key && !x->session->redirects && several_nodes_knows(e->command) &&
+        !keys_lack_words(e->command, &e->request))
+        return (struct plan){.where = PLAN_PARTS}; /* several_nodes.c turns unserved keys into misses */
+    return postponed(x, plan);
+}
+
 static struct plan choose(struct exec *x, struct entry *e)
 {
     const struct forward *f = queue_find(x, e);
@@ -261,6 +294,8 @@ static struct plan choose(struct exec *x, struct entry *e)
     plan = plan_of(x, e, f != NULL);
     if (goes_last && plan.where != PLAN_REFUSED)
         plan = postponed(x, plan);
+    else if (atomic_load_explicit(&x->server->modes, memory_order_relaxed) & SERVER_BEHIND)
+        plan = while_behind(x, e, plan);
     if (f != NULL && plan.where != PLAN_NODE) {
         wait_left_goes_on_here(x);
         queue_pop(x->session);

@@ -263,7 +263,8 @@ static bool is_data(const struct parser *p, char **at, struct match m)
         return c->id == TOOL_config;
     if (!only_common_options_follow(p, at + 1))
         return false;
-    return m.option->command != TOOL_any || (at + m.len == p->end && c->min_words > 0 && !p->has_own_option);
+    return m.option->command != TOOL_any ||
+           (at + m.len == p->end && (c->min_words > 0 || c->id == TOOL_config) && !p->has_own_option);
 }
 
 /* An option of corrald can have several values. Before the words of the command, it has only one. */

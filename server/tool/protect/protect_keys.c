@@ -122,6 +122,24 @@ static bool save(struct surveyed_node *n, const char *rules)
     return false;
 }
 
+/* Returns true if the node has saved the rules in its own file, or if they are the configured ones. */
+static bool has_saved_rules(struct surveyed_node *n)
+{
+    char why[VALUE_MAX];
+    redisReply *rows = try_asking(&n->node, 3, (const char *[]){"CORRAL", "CONFIG", "SOURCES"}, why);
+    bool has = rows != NULL;
+
+    for (size_t i = 0; rows != NULL && i < rows->elements; i++) {
+        redisReply *const *row = rows->element[i]->element;
+
+        if (rows->element[i]->elements == 4 && row[0]->str != NULL && row[2]->str != NULL &&
+            strcmp(row[0]->str, "herd-protect") == 0)
+            has = strstr(row[2]->str, ", saved") != NULL || strcmp(row[2]->str, "configured") == 0;
+    }
+    freeReplyObject(rows);
+    return has;
+}
+
 /* Rules on the command line are added to those of the file. */
 static bool warn_of_command_line(const struct surveyed_node *n)
 {
@@ -166,7 +184,13 @@ static struct spread spread_rules(struct rule_survey *s, bool removes)
             continue;
         }
         done++;
-        saved += save(n, s->rules.text) && !(removes && warn_of_command_line(n));
+        if (!has_saved_rules(n)) {
+            saved += save(n, s->rules.text) && !(removes && warn_of_command_line(n));
+            continue;
+        }
+        saved++;
+        if (figure(n->info, "herd_rules_in_arguments") == 0) /* else the next start would see an edit */
+            freeReplyObject(try_asking(&n->node, 2, (const char *[]){"CONFIG", "REWRITE"}, why));
     }
     return (struct spread){done, !warn_of_absent(s) && saved == s->len};
 }

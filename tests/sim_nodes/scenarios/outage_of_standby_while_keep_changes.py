@@ -14,10 +14,12 @@ def play(s):
     with s.frozen(3):
         drop = s.meanwhile(lambda: s.ask(3 - holder, "INVALIDATE", "PREFIX", "kept:other:"))
         sleep(0.05)
-        assert s.ask(holder, "CONFIG", "SET", "keep", "kept:* more:*") == "OK"
+        change = s.meanwhile(lambda: s.ask(holder, "CONFIG", "SET", "keep", "kept:* more:*"))  # its reply waits for node 3
+        sleep(0.01)
         for _ in range(5):
             with s.within(0.05):
                 assert s.ask(holder, "GET", cached) == "v"
                 assert s.ask(holder, "SET", cached, "v") == "OK"
             sleep(0.05)
     drop()
+    assert change() == "OK"

@@ -138,4 +138,26 @@ def single():
     assert client(service, password).get("job:1") == "v"
 
 
+def rotation():
+    secret = k.secrets[k.name + "-auth"]
+    first = secret["password"]
+
+    def accept(password):
+        return [not refuses(client(k.host(pod), password).ping, redis.RedisError) for pod in k.pods]
+
+    def roll_out():
+        for pod in k.pods:
+            k.stop(pod)
+            k.start(pod)
+            k.wait_until_ready(pod)
+
+    k.start_all()
+    assert client(service, first).config_set("requirepass", "by command")
+    roll_out()  # the pods have no volumes
+    assert all(accept("by command")) and not any(accept(first))
+    secret["password"] = "by secret"
+    roll_out()
+    assert all(accept("by secret")) and not any(accept("by command"))
+
+
 globals()[sys.argv[1]]()

@@ -102,7 +102,7 @@ static inline bool queue_is_plain_if_permitted(const struct exec *x, unsigned mo
 
     return s->replies == REPLY_ON && s->authenticated && !s->redirects &&
            (s->modes & ~(unsigned)(SESSION_NO_TOUCH | SESSION_LIMITED)) == 0 &&
-           !(modes & (SERVER_PAUSED | SERVER_USERS | SERVER_BUSY | more_modes));
+           !(modes & (SERVER_PAUSED | SERVER_USERS | SERVER_BUSY | SERVER_BEHIND | more_modes));
 }
 
 /* Returns true if no mode of the session or the server changes how requests are executed or answered. */

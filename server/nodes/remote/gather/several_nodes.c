@@ -136,7 +136,8 @@ static bool ask(struct exec *x, struct gather *g, const struct command *command,
             continue;
         if (round > 0)
             hooks.joint_recheck(x, key);
-        if (is_given_up(x, g, g->from[k], key, holder = keys_holder(x->worker, x->db, key))) {
+        holder = x->server->modes & SERVER_BEHIND ? ROUTE_NOBODY : keys_holder(x->worker, x->db, key);
+        if (is_given_up(x, g, g->from[k], key, holder)) {
             if (g->from[k] == FROM_HERE) /* the key has left this node meanwhile */
                 g->from[k] = FROM_OPEN;
             continue;

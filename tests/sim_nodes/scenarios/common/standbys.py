@@ -3,6 +3,7 @@ import contextlib
 import itertools
 
 from standby_steps import Yields
+from cluster import CLIENT_PORT
 from machine import ADDRESS, sleep
 
 OPTIONS = {"standby": "kept", "keep": "kept:*"}
@@ -79,7 +80,7 @@ def join_slowly(s, voters=3):
 
 def hurry_all(s):
     for k in s.nodes.running():
-        s.until(lambda k=k: s.nodes.ask(k, "CONFIG", "SET", "cluster-handover-rate", "64mb"))
+        s.until(lambda k=k: s.nodes.ask(k, "CONFIG", "SET", "cluster-handover-rate", "64mb", port=CLIENT_PORT))
 
 
 def hurry(s):

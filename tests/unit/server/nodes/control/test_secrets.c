@@ -191,27 +191,56 @@ static void a_new_password_is_used_in_steps_if_there_are_other_nodes(void **stat
     assert_true(secrets_derive(s, "corral", "", false, 1000));
     has_ids(s, (uint32_t[]){none}, 1);
     assert_true(secrets_derive(s, "corral", "a", false, 1000));
-    secrets_step(s, 1000 + SECRETS_STEP_MS - 1);
+    assert_false(secrets_step(s, 0, 9000)); /* other nodes may not have the password */
+    secrets_agree(s, 9000);
+    assert_false(secrets_step(s, 0, 9000 + SECRETS_STEP_MS - 1));
     has_ids(s, (uint32_t[]){none, a}, 2);
-    secrets_step(s, 1000 + SECRETS_STEP_MS);
+    assert_true(secrets_step(s, 0, 9000 + SECRETS_STEP_MS));
+    assert_false(secrets_step(s, none, 9000 + SECRETS_STEP_MS)); /* there is no way back */
     has_ids(s, (uint32_t[]){a, none}, 2);
     assert_int_equal(secrets_version(s), version);
-    secrets_step(s, 1000 + 2 * SECRETS_STEP_MS);
+    assert_false(secrets_step(s, 0, 9000 + 2 * SECRETS_STEP_MS));
     has_ids(s, (uint32_t[]){a}, 1);
     assert_true(secrets_version(s) > version);
-    assert_false(secrets_changing(s));
 
-    /* Setting the same password again changes nothing. Returning to the old password also ends the change. */
-    assert_true(secrets_derive(s, "corral", "a", false, 20000));
-    assert_false(secrets_changing(s));
+    /* Returning to the old password ends the change. */
     assert_true(secrets_derive(s, "corral", "b", false, 20000));
     assert_true(secrets_derive(s, "corral", "a", false, 20001));
-    secrets_step(s, 30000);
+    secrets_agree(s, 20001);
+    assert_false(secrets_step(s, 0, 30000));
+    assert_false(secrets_step(s, 0, 40000));
     has_ids(s, (uint32_t[]){a}, 1);
 
     assert_true(secrets_derive(s, "corral", "b", true, 40000));
     has_ids(s, (uint32_t[]){b}, 1);
     secrets_free(&s);
+}
+
+static struct secrets *restarted(const char *password, const char *text)
+{
+    struct secrets *s = secrets_new();
+
+    assert_true(secrets_derive(s, "corral", password, true, 1));
+    secrets_recall(s, text);
+    return s;
+}
+
+static void a_node_follows_the_key_of_another_one_and_remembers_it(void **state)
+{
+    struct secrets *s = restarted("a", ""), *same, *edited;
+    uint32_t b = id_of("corral", "b"), c = id_of("corral", "c");
+    char text[SECRETS_TEXT_MAX];
+
+    (void)state;
+    assert_true(secrets_derive(s, "corral", "b", false, 1000));
+    assert_true(secrets_derive(s, "corral", "c", false, 1000));
+    assert_true(secrets_step(s, b, 1000));
+    secrets_print(s, text);
+    has_ids(same = restarted("a", text), (uint32_t[]){b, c}, 2);
+    has_ids(edited = restarted("c", text), (uint32_t[]){c}, 1);
+    secrets_free(&s);
+    secrets_free(&same);
+    secrets_free(&edited);
 }
 
 static void more_passwords_than_the_key_ring_has_places(void **state)
@@ -222,7 +251,9 @@ static void more_passwords_than_the_key_ring_has_places(void **state)
     (void)state;
     for (; password[0] < 'a' + KEYS_MAX + 1; password[0]++)
         assert_true(secrets_derive(s, "corral", password, false, 1000));
-    secrets_step(s, 1000 + 2 * SECRETS_STEP_MS);
+    secrets_agree(s, 1000);
+    assert_true(secrets_step(s, 0, 1000 + SECRETS_STEP_MS));
+    assert_false(secrets_step(s, 0, 1000 + 2 * SECRETS_STEP_MS));
     password[0]--;
     has_ids(s, (uint32_t[]){id_of("corral", password)}, 1);
     secrets_free(&s);
@@ -237,6 +268,7 @@ int main(void)
         cmocka_unit_test(the_key_of_a_name_never_changes),
         cmocka_unit_test(a_password_is_part_of_the_key),
         cmocka_unit_test(a_new_password_is_used_in_steps_if_there_are_other_nodes),
+        cmocka_unit_test(a_node_follows_the_key_of_another_one_and_remembers_it),
         cmocka_unit_test(more_passwords_than_the_key_ring_has_places),
     };
 
