@@ -8,7 +8,7 @@ these keys, with all commands. No reply may contain a byte of a value, and the f
 import random
 import sys
 
-from compare import WORDS, Client, known
+from compare import WORDS, connect, known
 
 # These commands tell the name of the user, wait, end the connection, list keys, or are for operators.
 RULES = """reset on >pw +@all -@dangerous -@connection -@blocking -@pubsub -scan -randomkey -multi -exec -discard
@@ -25,15 +25,15 @@ def values(mark):
 
 
 def fill(admin, mark):
-    admin.ask("DEL", *values(mark))
+    admin("DEL", *values(mark))
     for key, (verb, *words) in values(mark).items():
-        admin.ask(verb, key, *words)
+        admin(verb, key, *words)
 
 
 def dump(admin, mark):
     asked = [("GET", "its:s"), ("HGETALL", "its:h"), ("LRANGE", "its:l", "0", "-1"), ("SMEMBERS", "its:e"),
              ("ZRANGE", "its:z", "0", "-1", "WITHSCORES"), ("BF.CARD", "its:b")]
-    return [admin.ask(*words) for words in asked] + [admin.ask("PTTL", key) for key in values(mark)]
+    return [admin(*words) for words in asked] + [admin("PTTL", key) for key in values(mark)]
 
 
 def flat(reply):
@@ -42,12 +42,12 @@ def flat(reply):
 
 def play(seed, requests, ports):
     dice, mark = random.Random(seed), f"SeCrEt{seed}"
-    admins = [Client(port) for port in ports]
+    admins = [connect(port) for port in ports]
     commands = sorted(item for item in known(admins[0]).items() if not item[0].startswith(NOT_SENT))
     for name, keys in ("stranger", ["~own:*"]), ("writer", ["~own:*", "%W~its:*"]):
         for admin in admins:
-            assert admin.ask("ACL", "SETUSER", name, *RULES, *keys) == "+OK"
-        clients = [Client(port, name, "pw") for port in ports]
+            assert admin("ACL", "SETUSER", name, *RULES, *keys) == "+OK"
+        clients = [connect(port, name, "pw") for port in ports]
         fill(admins[0], mark)
         before = dump(admins[0], mark)
         done = 0
@@ -56,7 +56,7 @@ def play(seed, requests, ports):
             words = command.split("|")
             count = abs(arity) - len(words) + (dice.randint(0, 5) if arity < 0 else 0)
             words += [dice.choice(list(values(mark)) if dice.random() < 0.45 else WORDS + MORE_WORDS) for _ in range(count)]
-            answer = flat(dice.choice(clients).ask(*words))
+            answer = flat(dice.choice(clients)(*words))
             done += "NOPERM" not in answer
             if mark in answer:
                 sys.exit(f"seed {seed}: {name} has learned {answer!r}\nby {words}")
