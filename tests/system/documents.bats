@@ -212,7 +212,7 @@ plays()
 @test "the commands of docs/TROUBLESHOOTING.md do what it says" { plays docs/TROUBLESHOOTING.md; }
 # bats test_tags=extended
 @test "the commands of docs/TUTORIAL.md do what it says" { plays docs/TUTORIAL.md; }
-@test "the commands of server/herd/README.md do what it says" { plays server/herd/README.md; }
+@test "the commands of server/command/README.md do what it says" { plays server/command/README.md; }
 @test "the commands of server/journal/README.md do what it says" { plays server/journal/README.md; }
 @test "the commands of server/metrics/README.md do what it says" { plays server/metrics/README.md; }
 @test "the commands of tests/clients/README.md do what it says" { plays tests/clients/README.md; }
