@@ -71,6 +71,15 @@ start_with_file()
     [[ $output == *'typo\x1b:*: the rule matches nothing'* && $output != *$'\e'* ]]
 }
 
+@test "the list warns of a rule that refuses many values and avoids few queries" {
+    start_node --herd-protect 'raced:* park 0; calm:* park 0' --lease-max-ms 600000
+    for i in {1..12}; do
+        printf '%s\n' "GET raced:$i" "DEL raced:$i" "SET raced:$i old" "GET calm:$i" "SET calm:$i new"
+    done | cli >/dev/null
+    run -0 corral protect --list
+    [[ $output == *'raced:*: the rule adds queries: it has refused 12 values'* && $output != *'calm:*: the rule adds'* ]]
+}
+
 @test "the list adds up all nodes, and warns of readers that time out at any of them" {
     needs python3
     start_cluster 3 --threads 1 --lease-max-ms 600000

@@ -204,6 +204,14 @@ static void warn_of_no_match(const struct listing *l, const struct usage *u, con
                l->is_estimate ? " of the sample" : "");
 }
 
+/* Each refused value causes at least one more query. A few are the price of fresh values. */
+static bool adds_queries(const struct usage *u)
+{
+    enum { FEW = 10, PART = 4 };
+
+    return u->late >= FEW && u->late > u->avoided && u->late * PART >= u->fetches;
+}
+
 static void print_warnings(const struct listing *l, unsigned i)
 {
     const struct herd_rule *rule = &l->rules->rules[i];
@@ -223,6 +231,12 @@ static void print_warnings(const struct listing *l, unsigned i)
                "for %u ms. Name their timeout with --client-timeout\n",
                prefix, u->disconnected, u->waited > u->disconnected ? u->waited : u->disconnected,
                rule->park_ms);
+    if (adds_queries(u))
+        printf(
+            "%sthe rule adds queries: it has refused %.0f values that may have been stale, and avoided %.0f "
+            "queries. Use lease commands or --addresses fixed, or --deletes soft if old values are "
+            "acceptable\n",
+            prefix, u->late, u->avoided);
     if (u->turned_away > 0)
         printf("%s%.0f reads got an error because of the limit. Raise --fetches, or add --grace\n", prefix,
                u->turned_away);
