@@ -205,7 +205,7 @@ static void count_hang_up(struct server *server, const struct session *s)
     if (tally == NULL && s->gather != NULL && s->yields)
         tally = s->gather->tally;
     if (tally != NULL || s->waiter.candidate_since_ms != 0)
-        herd_note_disconnected(server, tally);
+        herd_note_disconnected(server, s, tally);
 }
 
 /* ---- routes ---- */

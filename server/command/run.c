@@ -15,7 +15,9 @@
 #include "server/command/admission/admission.h"
 #include "server/command/atomic/used_keys.h"
 #include "server/command/collection/blocking.h"
+#include "server/command/fills/probes.h"
 #include "server/command/fills/stale_keys.h"
+#include "server/herd/protect.h"
 #include "server/journal/core/journal.h"
 #include "server/journal/core/recording.h"
 #include "server/net/group_io.h"
@@ -260,6 +262,8 @@ static void await_earlier_writes(struct exec *x, const struct command *command, 
 static void __attribute__((noinline))
 run_specially(struct exec *x, const struct command *command, struct request *rq)
 {
+    if (protect_on(x))
+        probes_note(x, command, rq);
     if (!(command->flags & CMD_EXCLUSIVE) || x->alone) {
         admission_call(x, command, rq);
     } else if (command_begin_alone_for(x, command, rq, REACH_OWN_KEYS)) {
@@ -274,10 +278,10 @@ run_specially(struct exec *x, const struct command *command, struct request *rq)
 
 static inline void run_handler(struct exec *x, const struct command *command, struct request *rq)
 {
-    uint32_t kind = command->flags & (CMD_WRITE | CMD_DENYOOM | CMD_EXCLUSIVE | CMD_BLOCKING);
+    uint32_t kind = command->flags & (CMD_WRITE | CMD_DENYOOM | CMD_EXCLUSIVE | CMD_BLOCKING | CMD_ASKS_LATE);
 
-    if (kind == 0 || kind == (CMD_WRITE | CMD_DENYOOM)) /* like GET or SET */
-        command->handler(x, rq);
+    if (kind == CMD_ASKS_LATE || kind == (CMD_WRITE | CMD_DENYOOM) || (kind == 0 && !protect_on(x)))
+        command->handler(x, rq); /* like GET or SET */
     else
         run_specially(x, command, rq);
 }

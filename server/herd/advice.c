@@ -86,6 +86,12 @@ void advice_note(struct advice *a, struct slice key, struct advice_cause cause)
     row->last_event = ++a->events;
 }
 
+static bool needs_only_rule(const struct advice_kind *kind)
+{
+    return kind->cause.reason == ADVICE_SLOW && !kind->has_rule &&
+           fetching_fits(kind->cause.took_ms, MAX_WAIT_USUAL_MS);
+}
+
 const char *advice_text(const struct advice_kind *kind, char text[ADVICE_TEXT_MAX])
 {
     const char *glob = kind->glob;
@@ -97,12 +103,17 @@ const char *advice_text(const struct advice_kind *kind, char text[ADVICE_TEXT_MA
                  "values of %s that were loaded before a delete and stored after it: %llu. If these are "
                  "copies: corral protect '%s'",
                  glob, n, glob);
+    else if (needs_only_rule(kind))
+        snprintf(text, ADVICE_TEXT_MAX,
+                 "loads of %s take %u ms, and without a rule, readers may wait %u ms. Herds that reached the "
+                 "database: %llu. If these are copies: corral protect '%s'",
+                 glob, c.took_ms, c.max_wait_ms, n, glob);
     else if (c.reason == ADVICE_SLOW)
         snprintf(text, ADVICE_TEXT_MAX,
-                 "loads of %s take %.1f s, and readers may wait %.1f s. Herds that reached the database: "
+                 "loads of %s take %.1f s, and readers may wait %u ms. Herds that reached the database: "
                  "%llu. If these are copies, give your clients a timeout of at least %u s, and name it: "
                  "corral protect --client-timeout <time> '%s'",
-                 glob, c.took_ms / 1000.0, c.max_wait_ms / 1000.0, n, c.took_ms * 3 / 2 / 1000 + 1,
+                 glob, c.took_ms / 1000.0, c.max_wait_ms, n, c.took_ms * 3 / 2 / 1000 + 1,
                  kind->has_rule ? kind->rule : glob);
     else if (c.reason == ADVICE_TIMEOUTS)
         snprintf(text, ADVICE_TEXT_MAX,
@@ -147,7 +158,7 @@ static bool is_followed(const struct herd_rule *rule, const struct advice_kind *
 
     if (c.reason == ADVICE_LOCK)
         return rule == NULL || rule->lock != RULE_LOCK_AUTO;
-    if (rule == NULL || (c.reason != ADVICE_SLOW && c.reason != ADVICE_CONNECTIONS))
+    if (rule == NULL || needs_only_rule(kind) || (c.reason != ADVICE_SLOW && c.reason != ADVICE_CONNECTIONS))
         return rule != NULL;
     if (c.reason == ADVICE_CONNECTIONS)
         return !kind->has_rule || rule->soft_deletes;
@@ -175,7 +186,7 @@ static struct advice_kind timeouts_without_rule(const struct herd *h)
     for (unsigned i = 0; i < BINS; i++)
         waited += tally_get(&h->waits[i]);
     return (struct advice_kind){.rule = "<pattern>",
-                                .cause = {ADVICE_TIMEOUTS, .max_wait_ms = MAX_WAIT_USUAL_MS},
+                                .cause = {ADVICE_TIMEOUTS, .max_wait_ms = MAX_WAIT_HARMLESS_MS},
                                 .values = tally_shows_timeouts(disconnected, waited) ? disconnected : 0};
 }
 

@@ -35,9 +35,6 @@ enum {
     /* The same while it is not known whether clients fill such keys. */
     WASTED_UNKNOWN = 2,
     WASTED_UNKNOWN_APART_MS = 100,
-    /* So many waits for new kinds may be in vain. Each value of a new kind allows one more. Some programs
-     * have a kind for each key, such as "user5:name". */
-    TRIES = 4,
     /* Keys without a prefix have their own part of the table, because there may be many. */
     SETS_OF_KEYS = SETS / 4,
     /* One value over another connection may be a writer's. More of them show a pool. */
@@ -88,16 +85,11 @@ struct stripe {
 struct fill_profiles {
     struct stripe stripes[STRIPES];
     struct row rows[SETS][WAYS];
-    _Atomic int tries; /* how many more waits for new kinds may be in vain */
 };
 
 struct fill_profiles *fill_profiles_new(void)
 {
-    struct fill_profiles *table = calloc(1, sizeof *table);
-
-    if (table != NULL) /* zero bytes are an unlocked mutex */
-        atomic_init(&table->tries, TRIES);
-    return table;
+    return calloc(1, sizeof(struct fill_profiles)); /* zero bytes are an unlocked mutex */
 }
 
 void fill_profiles_free(struct fill_profiles **fill_profiles)
@@ -151,8 +143,6 @@ struct fill_profile fill_profiles_of(const struct fill_profiles *table, struct p
     /* If clients rarely fill keys without a prefix, there is no need to follow each of them. */
     if ((flags & ~(uint32_t)(MEASURED | TAGGED)) == 0)
         flags |= atomic_load_explicit(&all->flags, memory_order_relaxed) & RARELY;
-    if (!(flags & FILLED) && atomic_load_explicit(&table->tries, memory_order_relaxed) <= 0)
-        flags |= WASTED_WAIT;
     return (struct fill_profile){
         .filled = flags & FILLED,
         .rarely = flags & RARELY,
@@ -323,7 +313,8 @@ static uint32_t limited_by(uint32_t ms, uint32_t other_ms)
 }
 
 /* One slow query must not stop clients from waiting for the next ones. So a shorter time counts for more. A
- * time that may include a wait must not make the next waits much longer. */
+ * time that may include a wait must not make the next waits much longer. Without a rule, readers wait only
+ * for quick loads, so one slow query must count for even less. */
 static uint32_t average(uint32_t before, const struct fill_sample *sample)
 {
     uint32_t took_ms = (uint32_t)sample->took.ms, max_ms = before + before / 4 + 1;
@@ -332,7 +323,7 @@ static uint32_t average(uint32_t before, const struct fill_sample *sample)
         return took_ms + (took_ms == 0);
     if (took_ms < before)
         return (limited_by(before, took_ms) + took_ms + 1) / 2;
-    if (sample->includes_wait)
+    if (sample->includes_wait || (sample->without_rule && took_ms > before * 2))
         return MIN(took_ms, max_ms);
     return before + ((limited_by(took_ms, before) - before) >> TOOK_SHIFT);
 }
@@ -385,9 +376,6 @@ void fill_profiles_filled(struct fill_profiles *table, struct prefix prefix, con
     /* The later values of a crowd say little, because many queries at once make the database slow. */
     if (sample->measures)
         atomic_store_explicit(&r->took_ms, average(before, sample), memory_order_relaxed);
-    if (sample->answers > 0 && r->filled < FEW &&
-        atomic_load_explicit(&table->tries, memory_order_relaxed) < TRIES)
-        atomic_fetch_add_explicit(&table->tries, 1, memory_order_relaxed);
     r->filled += sample->answers;
     r->tagged |= sample->tagged;
     if (sample->gains || r->wasted >= WASTED_SURE)
@@ -417,6 +405,14 @@ void fill_profiles_note_sign(struct fill_profiles *table, struct prefix prefix,
            !atomic_compare_exchange_weak(&table->rows[p.set][way].lock, &before, next));
 }
 
+void fill_profiles_note_lock(struct fill_profiles *table, struct prefix prefix)
+{
+    struct row *r = begin(table, prefix_together(prefix));
+
+    r->lock = own_lock_certain();
+    end(r);
+}
+
 void fill_profiles_unmatched(struct fill_profiles *table, struct prefix prefix, bool was_writer,
                              instant steady)
 {
@@ -439,8 +435,6 @@ bool fill_profiles_wasted_wait(struct fill_profiles *table, struct prefix prefix
 
     if (r->wasted < WASTED_SURE && (r->wasted_at.ms == 0 || since(steady, r->wasted_at).ms >= apart_ms)) {
         r->wasted_at = steady;
-        if (r->filled == 0)
-            atomic_fetch_sub_explicit(&table->tries, 1, memory_order_relaxed);
         if (++r->wasted == WASTED_SURE)
             r->wasted = WASTED_PENALTY;
     }

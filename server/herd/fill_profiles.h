@@ -80,12 +80,15 @@ struct fill_sample {
     bool measures;      /* the same, and `took` says something about the kind */
     bool gains;         /* it has paid to wait for this value */
     bool includes_wait; /* its client has probably waited, so `took` may be too long */
+    bool without_rule;
 };
 void fill_profiles_filled(struct fill_profiles *fill_profiles, struct prefix prefix,
                           const struct fill_sample *sample);
 /* Call this for each loaded value of a key with a rule. It takes no lock, and rarely writes. */
 void fill_profiles_note_sign(struct fill_profiles *fill_profiles, struct prefix prefix,
                              const struct fetching_value *value, instant steady);
+/* Call this when a client has locked a key of this kind; see lock_names.h. */
+void fill_profiles_note_lock(struct fill_profiles *fill_profiles, struct prefix prefix);
 /* Call this when a value has come over a connection that had not missed the key. If such a value turns out to
  * have been a writer's, call it again with `was_writer`. */
 void fill_profiles_unmatched(struct fill_profiles *fill_profiles, struct prefix prefix, bool was_writer,

@@ -86,7 +86,10 @@ static inline void herd_answered(struct exec *x)
 /* Returns the statistics of the key's rule, or NULL. Their memory exists as long as the server. */
 struct tally *herd_tally(struct server *server, struct slice name);
 /* Counts a reader that has disconnected while it waited. `tally` is NULL if its key has no rule. */
-void herd_note_disconnected(struct server *server, struct tally *tally);
+void herd_note_disconnected(struct server *server, const struct session *session, struct tally *tally);
+/* For a read that waits at another node. Returns when this node ends the wait, because such clients keep
+ * hanging up, or else 0. */
+instant herd_remote_wait_end(const struct exec *x, const struct tally *tally);
 /* Takes the request out of its queue, for example because the connection closes. */
 void herd_leave(struct server *server, struct session *session);
 /* Call this when a connection, a client of another node or a whole node is gone; see lessees_leave(). Other

@@ -2,12 +2,14 @@
 #ifndef CORRAL_HERD_PRIVATE_H
 #define CORRAL_HERD_PRIVATE_H
 
+#include "protocol/peer.h"
 #include "server/core/state.h"
 #include "server/core/waiters.h"
 #include "server/herd/advice.h"
 #include "server/herd/fetch_times.h"
 #include "server/herd/loads/fetching.h"
 #include "server/herd/fill_profiles.h"
+#include "server/herd/hang_ups.h"
 #include "server/herd/herd.h"
 #include "server/herd/herd_rules.h"
 #include "server/herd/rule_stats.h"
@@ -24,7 +26,8 @@ struct herd {
     _Atomic uint64_t node;           /* node_id_mark() of this node; 0 without a cluster */
     _Atomic int64_t serves_since_ms; /* it may have missed drops of groups before */
     struct waiters *waiters;
-    _Atomic uint32_t pool_waits[MAX_WAIT_POOLS]; /* see max_wait_pool() */
+    _Atomic uint32_t pool_waits[MAX_WAIT_POOLS];      /* see max_wait_pool() */
+    struct hang_ups hang_ups[PEER_ADDRESS_HASHES][2]; /* see herd_hang_ups() */
     struct lessees *lessees;
     struct advice advice;
     _Atomic uint64_t waits[BINS];    /* histogram of the times that answered requests have waited */
@@ -32,6 +35,7 @@ struct herd {
     /* Fills that await their EXPIRE (refresh.c): the upper bits of the key's hash, and the load time. */
     _Atomic uint64_t untimed[HERD_UNTIMED];
     struct recent_keys probed;     /* see refresh_note_probe() */
+    struct recent_keys hidden;     /* see refresh_note_hidden() */
     struct recent_keys filled;     /* see loads/reload.c */
     _Atomic uint64_t disconnected; /* like tally.disconnected, for keys without a rule */
     struct tally *tallies;         /* an array of TALLIES structs, which exists as long as the server */
@@ -65,6 +69,12 @@ void herd_wake(void *server, uint64_t who);
 /* Call this when up to `places` more fetches may begin. Wakes requests for the keys whose turn it is. May be
  * called under the lock of a shard. */
 void herd_call_next(struct server *server, struct limit *limit, instant steady, uint32_t places);
+
+/* Clients with the same address and protocol are assumed to have the same timeout. */
+static inline struct hang_ups *herd_hang_ups(const struct server *server, const struct session *s)
+{
+    return &server->herd->hang_ups[s->address_hash][s->dialect == DIALECT_RESP];
+}
 
 static inline struct prefix herd_prefix(const struct exec *x, struct slice name)
 {

@@ -11,10 +11,8 @@ enum {
     /* Without a rule, this number of clients get a miss before others wait. Two or three requests for the
      * same new session must not wait for each other. */
     FIRST = 3,
-    FIRST_UNKNOWN = 8, /* the same, while the node does not know yet whether clients store such keys */
     LATE_MIN_MS = 10,
     LATE_UNKNOWN_MS = 100,
-    MAX_WAIT_UNKNOWN_MS = 200,
     PARK_SHORT_MS = 1000, /* a longer `park` says that some loads are slow */
     COMMIT_MS = 1000,     /* so long after a delete, its change may not be visible yet */
     LOST_MIN_MS = 1000,   /* no fetch counts as lost before this time */
@@ -72,7 +70,12 @@ int64_t known_max_wait_ms(const struct exec *x, const struct herd_rule *rule)
     uint32_t ms = max_wait_ms(x);
     bool is_hasty = ms < MAX_WAIT_USUAL_MS || x->session->dialect != DIALECT_RESP;
 
-    return rule == NULL || (is_hasty && !rule->names_park) ? ms : rule->park_ms;
+    if (rule == NULL)
+        return MAX_WAIT_HARMLESS_MS;
+    if (rule->names_park)
+        return rule->park_ms;
+    ms = is_hasty ? ms : rule->park_ms;
+    return x->asked != NULL ? ms : hang_ups_limit_ms(herd_hang_ups(x->server, x->session), ms, x->steady);
 }
 
 void known_wait_longer(struct fetching_by *by, int64_t ms)
@@ -126,7 +129,6 @@ struct fetching_by known_fetch(struct exec *x, const struct key *key, const stru
 {
     const struct herd_rule *rule = k->rule;
     const struct fill_profile *fill_profile = &k->fill_profile;
-    int64_t max_wait = known_max_wait_ms(x, rule);
     int64_t lease = rule != NULL && rule->lease_ms > 0 ? rule->lease_ms : herd_lease_for(x, k->prefix);
     int64_t longest_ms = option_live(x->options, lease_max_ms);
     int64_t brief = (int64_t)fill_profile->took_ms * 2 + LATE_MIN_MS;
@@ -145,16 +147,14 @@ struct fetching_by known_fetch(struct exec *x, const struct key *key, const stru
                              /* On a busy machine, this turn may have begun long ago. Then a value would seem
                               * to come as soon as it was missed. */
                              .now = clock_steady(),
-                             .first = fill_profile->filled ? FIRST : FIRST_UNKNOWN,
+                             .first = FIRST,
                              .late = {brief},
                              .brief = {brief},
                              .lost_after = {MAX(LOST_MIN_MS, MIN(lease * FETCHING_LOST_AFTER, longest_ms))},
                              .longest = {longest_ms},
                              .took = {fill_profile->measured ? fill_profile->took_ms : 0},
                              .teaches = !fill_profile->busy,
-                             .max_wait = {rule != NULL || fill_profile->filled
-                                              ? max_wait
-                                              : min_i64(max_wait, MAX_WAIT_UNKNOWN_MS)},
+                             .max_wait = {known_max_wait_ms(x, rule)},
                              .waits = x->session->waiter.joined,
                              .began = x->session->parked_first,
                              .looks_twice = fill_profile->looks_twice};

@@ -6,8 +6,11 @@
 
 #include "server/core/exec.h"
 
-/* Returns at most half of the client's time-out, and at most MAX_WAIT_USUAL_MS. */
-enum { MAX_WAIT_USUAL_MS = 400 }; /* most clients give up after a second or later */
+enum {
+    MAX_WAIT_HARMLESS_MS = 50, /* no common timeout is shorter than twice this */
+    MAX_WAIT_USUAL_MS = 400,   /* most clients give up after a second or later */
+};
+/* Returns at most half of the default timeout of the client's library, and at most MAX_WAIT_USUAL_MS. */
 uint32_t max_wait_ms(const struct exec *x);
 
 /* Call this when CLIENT SETINFO has set the name of the library. */

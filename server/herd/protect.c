@@ -109,7 +109,7 @@ static bool pays_to_wait(const struct exec *x, const struct key *key, const stru
 
     if (k->rule != NULL)
         return by->waits || !(fill_profile->never || may_hold_lock(x, by));
-    return !fill_profile->rarely && !fill_profile->wasted_wait &&
+    return fill_profile->filled && !fill_profile->wasted_wait &&
            (by->limited || !known_was_just_deleted(x, key, by->now));
 }
 

@@ -10,7 +10,7 @@
  *
  * - A request waits only while it holds up nothing else. As soon as its client sends another one, it is
  * answered.
- * - It waits for at most half of its client's time-out (max_wait.h), and only if the value can come in time.
+ * - It waits for at most 50 ms (max_wait.h), and only if the value is expected by then.
  * - It does not wait right after a delete, and the last one that waits gets its miss (loads/reload.h).
  *
  * A rule of herd-protect says that keys are copies. Then one client is sent, and a value is refused if its
@@ -187,10 +187,14 @@ static inline bool protect_is_refreshed(const struct exec *x, const struct store
            fetching_refreshes(fetching, edit->key.hash,
                               after(x->steady, (span){-option_live(x->options, lease_max_ms)}));
 }
+/* See refresh_note_probe(). This counts only briefly, because the losers of a stampede also do it. */
+void refresh_note_taken(struct exec *x, const struct key *key);
 /* Call this when a client has loaded a value, but it is not stored because the key has one already (NX,
  * `add`). */
 static inline void protect_came(struct exec *x, struct store_edit *edit, struct store_value *value)
 {
+    if (protect_on(x))
+        refresh_note_taken(x, &edit->key);
     /* The value of a refresh would have been stored (refresh.h), so this is not that one. */
     if (protect_may_be_late(x, &edit->key) && !protect_is_refreshed(x, edit))
         (void)protect_came_slow(x, edit, value, true, PROTECT_CONDITIONAL);

@@ -46,6 +46,7 @@ static struct tally *find_tally(struct herd *h, const struct herd_rules *fresh, 
 /* Timeouts with an earlier `park` say nothing about the new one. */
 static void note_new_park(const struct herd_rule *rule, const struct herd_rules *old)
 {
+    rule->tally->names_park = rule->names_park;
     for (unsigned i = 0; old != NULL && i < old->len; i++) {
         if (old->rules[i].tally == rule->tally && old->rules[i].park_ms == rule->park_ms)
             return;

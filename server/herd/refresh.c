@@ -9,6 +9,7 @@ enum {
     SHORTENED_MS = 1000,
     PROBED_MS = 10000,
     PROBED_STEP_MS = 100, /* so that the readers of a hot key rarely write the same memory */
+    JUST_MS = 250,        /* so long a client may take for its next request about the same key */
     TOOK_MASK = STORE_LEASE_MAX_MS,
 };
 
@@ -35,12 +36,38 @@ bool refresh_suits_request(const struct exec *x, const struct herd_rule *rule)
     return !x->session->hung_up && (insists(rule) || !(protect_is_atomic(x) || client_watches(x)));
 }
 
-void refresh_note_probe_slow(struct exec *x, const struct key *key)
+static void note_probe_at(struct exec *x, const struct key *key, instant when)
 {
     struct recent_keys *probed = &x->server->herd->probed;
 
-    if (!recent_keys_has(probed, key->hash, x->steady, (span){PROBED_STEP_MS}))
-        recent_keys_note(probed, key->hash, x->steady);
+    if (!recent_keys_has(probed, key->hash, when, (span){PROBED_STEP_MS}))
+        recent_keys_note(probed, key->hash, when);
+}
+
+void refresh_note_probe(struct exec *x, const struct key *key)
+{
+    note_probe_at(x, key, x->steady);
+}
+
+void refresh_note_taken(struct exec *x, const struct key *key)
+{
+    if (protect_has_rule(x, key_slice(key)))
+        note_probe_at(x, key, after(x->steady, (span){JUST_MS - PROBED_MS}));
+}
+
+void refresh_note_hidden(struct exec *x, const struct key *key)
+{
+    recent_keys_note(&x->server->herd->hidden, key->hash, x->steady);
+}
+
+/* Without a rule, other clients may be waiting for exactly this value, so only the loader misses it. */
+bool refresh_hides_slow(struct exec *x, const struct key *key)
+{
+    struct herd *h = x->server->herd;
+
+    return recent_keys_has(&h->hidden, key->hash, x->steady, (span){JUST_MS}) &&
+           (fetching_has(h->fetching, key->hash, places_owner(x)) ||
+            fetching_refreshes(h->fetching, key->hash, after(x->steady, (span){-JUST_MS})));
 }
 
 bool refresh_may_hide(struct exec *x, const struct key *key, const struct herd_rule *rule)
@@ -71,6 +98,7 @@ bool refresh_send(struct exec *x, const struct key *key, const struct store_herd
         known_wait_longer(&by, (int64_t)herd->fill_ms * (REFRESH_LOADS_AHEAD - 1));
     if (!protect_send_ahead(x, key, &k, &by))
         return false;
+    refresh_note_hidden(x, key);
     HERD_COUNT(x, herd_early_refreshes, k.rule->tally, early);
     return true;
 }

@@ -40,15 +40,19 @@ bool refresh_suits_request(const struct exec *x, const struct herd_rule *rule);
 /* The same, but it also checks the key. */
 bool refresh_may_hide(struct exec *x, const struct key *key, const struct herd_rule *rule);
 
-void refresh_note_probe_slow(struct exec *x, const struct key *key);
-/* Call this when EXISTS, TTL or the like has found the key. Its application may rely on a read that agrees,
- * over any connection. So for a while, all reads get the value. */
-static inline void refresh_note_probe(struct exec *x, const struct key *key, bool may_be_refreshed)
+/* Call this before a command like EXISTS or HLEN tells a client about a key with a rule. Its application may
+ * rely on a read that agrees, over any connection. So for a while, all reads get the value. */
+void refresh_note_probe(struct exec *x, const struct key *key);
+
+/* Call this when a client gets a miss although there is a value. */
+void refresh_note_hidden(struct exec *x, const struct key *key);
+bool refresh_hides_slow(struct exec *x, const struct key *key);
+/* Returns true if EXISTS and the like must agree with such a miss, which this client may just have got. */
+static inline bool refresh_hides(struct exec *x, const struct key *key)
 {
     const struct fetching *fetching = protect_fetching(x);
 
-    if (fetching != NULL && (may_be_refreshed || fetching_knows(fetching, key->hash)))
-        refresh_note_probe_slow(x, key);
+    return fetching != NULL && fetching_knows(fetching, key->hash) && refresh_hides_slow(x, key);
 }
 
 /* ---- writing ---- */

@@ -29,6 +29,7 @@ struct tally {
     /* Readers that disconnected while they waited. The client's node counts them, not the key's. */
     _Atomic uint64_t disconnected;
     _Atomic uint64_t disconnected_before, parked_before; /* the counts when `park` was last changed */
+    _Atomic bool names_park;                             /* as in the current rule */
     _Atomic uint64_t waits[BINS];
     /* The limit of running fetches; NULL: the rule never had one. Freed when the struct is reused. */
     struct limit *limit;

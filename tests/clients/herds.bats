@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
-# Many readers of an ordinary program miss the same key, at a node that nobody has configured: three of them query the
-# database, and the last waiter may reload the key.
+# Many readers of an ordinary program miss the same key, which has a plain rule: one of them queries the database, and
+# the last waiter may reload the key.
 # bench/run-herd plays the same programs with more readers and more clients.
 
 setup() { load ../system/helper; load clients; }
@@ -11,44 +11,44 @@ teardown() { stop_all; }
 few_queries()
 {
     [ "${CLIENTS_AGAINST:-corral}" != real ] || skip "redis and memcached let each reader query the database"
-    serve
-    passes "$HERE/herds/run" "$1" 20 6 50
-    [[ " ${lines[-1]} " == *" "[1234]" "* ]]
+    serve --herd-protect '*page*'
+    passes "$HERE/herds/run" "$1" 20 4 50
+    [[ " ${lines[-1]} " == *" "[12]" "* ]]
 }
 
-@test "redis-py: at most four queries" {
+@test "redis-py: at most two queries" {
     few_queries redis-py
 }
 
-@test "django-redis: at most four queries" {
+@test "django-redis: at most two queries" {
     few_queries django-redis
 }
 
-@test "pymemcache: at most four queries" {
+@test "pymemcache: at most two queries" {
     few_queries pymemcache
 }
 
 # bats test_tags=extended
-@test "redis-rb with a pool: at most four queries" {
+@test "redis-rb with a pool: at most two queries" {
     few_queries redis-rb
 }
 
 # bats test_tags=extended
-@test "Rails over redis: at most four queries" {
+@test "Rails over redis: at most two queries" {
     few_queries rails-redis
 }
 
 # bats test_tags=extended
-@test "Rails over memcached: at most four queries" {
+@test "Rails over memcached: at most two queries" {
     few_queries rails-memcached
 }
 
 # bats test_tags=extended
-@test "phpredis: at most four queries" {
+@test "phpredis: at most two queries" {
     few_queries phpredis
 }
 
 # bats test_tags=extended
-@test "php-memcached: at most four queries" {
+@test "php-memcached: at most two queries" {
     few_queries php-memcached
 }

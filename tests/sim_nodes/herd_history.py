@@ -6,8 +6,8 @@ The row in the database has a version. The value of each operation is a version:
 * FILL: the store that follows. Its outcome is MISS if the cache has said that it did not keep the value.
 * DEL: the delete after the row has got this version.
 
-(1) If nothing disturbs the herd, it causes at most `most` queries. But readers do not wait for a kind of key whose loads
-    have taken too long, or for a key for which a full node has no room.
+(1) If nothing disturbs a herd with a rule or leases, it causes at most `most` queries. But readers do not wait for a kind
+    of key whose loads have taken too long, or for a key for which a full node has no room. Without a rule, no read is slow.
 (2) With a rule or with leases, no read returns a version that is older than that of an acknowledged DEL.
 (3) A key has one lease at a time. So when a lease was granted, the fills of all earlier ones are refused.
 (4) If the client with the lease disconnects, a waiting client gets the lease.
@@ -28,6 +28,13 @@ def too_many_queries(herd, most, disturbances=()):
     if is_upset(disturbances, min(o.begin for o in herd), max(o.end for o in herd)):
         return []
     return [Violation(herd[0].key, "a herd caused more than %d queries" % most, [o for o in herd if o.kind != GET])]
+
+
+def long_reads(herd, seconds, disturbances=()):
+    slow = [o for o in herd if o.kind in (GET, QUERY) and o.outcome == OK and o.end - o.begin > seconds]
+    if not slow or is_upset(disturbances, min(o.begin for o in herd), max(o.end for o in herd)):
+        return []
+    return [Violation(herd[0].key, "a read without a rule took more than %g s" % seconds, slow)]
 
 
 def reloads(herd):

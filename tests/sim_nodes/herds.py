@@ -8,7 +8,7 @@ import pages
 import part_herds
 from caller import Callers
 from framework_herds import BEHAVIOURS, FrameworkHerd
-from herd_history import FILL, QUERY, load_time, not_taken_over, old_versions, reloads, too_many_queries, two_leases
+from herd_history import FILL, QUERY, load_time, long_reads, not_taken_over, old_versions, reloads, too_many_queries, two_leases
 from history import DEL, GET, MISS, OK
 from machine import Thread, sleep
 
@@ -17,10 +17,10 @@ RULE = "ruled:* park 2000 lease 1000; page:*; soft:* deletes soft; fixed:* addre
 FEATURES = ["timestamps", "shared", "pools", "slow keys", "expiry", "deletes", "disconnects", "soft deletes", *BEHAVIOURS,
             "fixed addresses", "fills in parts"]
 READERS = 20
-HANDFUL = 14    # queries without a rule: 8 for a new kind of key, and 2 and 4 more if the value is late
+HARMLESS = 0.2  # seconds of a read without a rule: 50 ms of waiting, and the delays of the network and the scheduler
 PAUSE = 1.5     # seconds at most between two herds
 QUERIES = 0.03  # seconds that a query takes
-TOO_LONG = {"herd": 0.35, "ruled": 1.75, "leased": 2}  # seconds of a load for which readers would wait in vain
+TOO_LONG = {"ruled": 1.75, "leased": 2}  # seconds of a load for which readers would wait in vain
 SLOW = 1.3      # the same for a query that outlasts the rule's lease
 
 
@@ -148,16 +148,18 @@ class Herds(Callers):
         for herd in self.herds:
             kind = herd.key.partition(":")[0]
             has_room, disturbances = not (herd.lacks_room and self.plan.is_full), upsets + self.weather.moves
+            if kind == "herd":
+                found += long_reads(herd.operations, HARMLESS, disturbances + self.weather.delays + self.weather.new_links)
+                continue
             if kind == "leased" and has_room:
                 found += too_many_queries(herd.operations, 1 + herd.disconnects, disturbances + self.weather.new_links)
                 if herd.disconnects and kind not in too_slow:
                     found += not_taken_over(herd.operations, disturbances + self.weather.delays)
-            elif has_room and not herd.is_slow and kind not in too_slow and (kind != "herd" or self.protection != "no"):
-                most = (HANDFUL if kind == "herd" else 1) + reloads(herd.operations)
-                found += too_many_queries(herd.operations, most, disturbances + self.weather.flushes)
+            elif has_room and not herd.is_slow and kind not in too_slow:
+                found += too_many_queries(herd.operations, 1 + reloads(herd.operations), disturbances + self.weather.flushes)
             if (kind == "leased" or not herd.is_slow) and load_time(herd.operations) > TOO_LONG[kind]:  # because of a fault
                 too_slow.add(kind)
-            found += old_versions(herd.operations) if kind != "herd" else []
+            found += old_versions(herd.operations)
             found += two_leases(herd.operations) if kind == "leased" else []
         for herd in self.batches:
             found += herd.wrong(self.weather.faulty)

@@ -13,15 +13,11 @@ scene()
     start_node
     scene one_query "$PORT"
     scene one_query_for_memcached "$PORT" "$MC_PORT"
-    scene late_for_memcached "$PORT" "$MC_PORT"
 }
 
-@test "the first readers of a new kind of key wait for each other, too" {
-    start_node
-    scene first_crowd "$PORT"
-    stop_all
-    start_node
-    scene never_stored_by_many "$PORT"
+@test "with a rule, most memcached clients wait longer than the hasty ones" {
+    start_node --herd-protect 'page:* reload off lease 9000'
+    scene late_for_memcached "$PORT" "$MC_PORT"
 }
 
 @test "no value is lost, even if it looks like a copy that a delete has overtaken" {
@@ -123,7 +119,7 @@ values_around_drops() # REDIS-PORT MEMCACHED-PORT
 }
 
 @test "a client that has waited for a long value gets all of it" {
-    start_node
+    start_node --herd-protect 'page:* park 60000 lease 60000 reload off'
     scene long_reply "$PORT"
 }
 
@@ -170,7 +166,6 @@ LONG_WAITS='few:* fetches 3 park 100000 lease 100000; * park 100000 lease 100000
 
 @test "without rules, a cluster protects its database like a single node" {
     start_cluster 3
-    scene first_crowd "${PORTS[0]}"
     scene one_query "${PORTS[0]}"
     scene nothing_is_lost "${PORTS[0]}" "${MC_PORTS[0]}"
     scene shared_connection "${PORTS[0]}"

@@ -238,18 +238,10 @@ void cmd_hmget(struct exec *x, struct request *rq)
     reply_values(x, rq, true);
 }
 
-static void note_probe(struct exec *x, const struct request *rq)
-{
-    struct key key = exec_key(x, rq, 1);
-
-    refresh_note_probe(x, &key, protect_on(x) && protect_has_rule(x, rq->argv[1]));
-}
-
 void cmd_hexists(struct exec *x, struct request *rq)
 {
     struct reading r;
 
-    note_probe(x, rq);
     if (reading_open_first(x, rq, COLLECTION_HASH, &r) == ACCESS_REFUSED)
         return;
     reply_integer(x, reading_find(&r, rq->argv[2], NULL));
@@ -269,7 +261,6 @@ void cmd_hstrlen(struct exec *x, struct request *rq)
 
 void cmd_hlen(struct exec *x, struct request *rq)
 {
-    note_probe(x, rq);
     reply_member_count(x, rq, COLLECTION_HASH);
 }
 

@@ -10,6 +10,7 @@
 #include "server/command/arguments.h"
 #include "server/command/delete_guard.h"
 #include "server/command/fills/open_fills.h"
+#include "server/herd/loads/lock_names.h"
 #include "server/herd/protect.h"
 
 /* Returns true if a fill of this key was stale less than lease-max-ms ago, here or at the key's last node. */
@@ -94,6 +95,8 @@ static inline enum store_status fill_string(struct exec *x, struct store_edit *e
 
     if (status == STORE_TOO_BIG || status == STORE_NO_SPACE)
         protect_refused(x, &edit->key);
+    else if (how == FILL_CONDITIONAL && protect_on(x))
+        lock_names_note(x, key_slice(&edit->key));
     return status;
 }
 

@@ -45,7 +45,6 @@ struct fetching_rows {
     struct set sets[FETCHING_SETS];
     struct name names[FETCHING_SETS][FETCHING_WAYS]; /* under the lock of the set */
     struct pools pools;
-    struct small_herds small_herds;
     struct forgotten forgotten, forgotten_copies;
 };
 
@@ -459,13 +458,11 @@ static bool waits_for_itself(struct row *r, const struct fetching_by *by, instan
 }
 
 /* Returns true if the request has to wait for clients that are loading the key. */
-static bool must_wait(struct fetching *f, struct row *r, const struct fetching_by *by, bool own,
-                      instant *until)
+static bool must_wait(struct row *r, const struct fetching_by *by, bool own, instant *until)
 {
     if (!(own && by->looks_twice) && awaits_old(r, by, until))
         return true;
-    if (!r->misses || !is_worth_waiting(r, by) || !are_enough(r, by, until) ||
-        small_herds_release(&f->rows->small_herds, r, by, r->sent_now - allowed(r, by), until))
+    if (!r->misses || !is_worth_waiting(r, by) || !are_enough(r, by, until) || small_herds_release(r, by))
         return false;
     return !(own && waits_for_itself(r, by, until));
 }
@@ -517,7 +514,7 @@ enum fetching_answer fetching_missed(struct fetching *f, const struct fetching_b
         return FETCH_AGAIN;
     }
     is_free = pools_keep_free(f->pools, &r->pool, by);
-    if (may_wait && !is_free && must_wait(f, r, by, own, &miss->until)) {
+    if (may_wait && !is_free && must_wait(r, by, own, &miss->until)) {
         if (!by->waits)
             r->pool.joined_ms = (uint16_t)by->now.ms;
         return own ? FETCH_WAIT_FOR_ITSELF : FETCH_WAIT;
@@ -684,6 +681,7 @@ static void measure(struct row *r, const struct fetching_by *by, bool twice, str
         s->includes_wait = was_stuck || pools_has_queued(&r->pool, by) || (twice && r->asked_again);
         s->first = !(r->stale.mixed && v->is_old); /* or else it may answer a much earlier miss */
         s->measures = s->first && !is_exception;
+        s->without_rule = !by->copies;
         s->gains = by->waiting > 0 && (!r->wasted_wait || (crowd && !s->includes_wait));
         is_exception = (is_exception || r->wasted_wait) && !s->includes_wait && s->took.ms > by->brief.ms;
         r->slow_ms = !is_exception ? 0 : s->took.ms < NO_VALUE_MS ? (uint16_t)s->took.ms : NO_VALUE_MS;
@@ -782,7 +780,6 @@ struct fetching_value fetching_stored(struct fetching *f, const struct fetching_
         end_if_quiet(f, r);
         return v;
     }
-    small_herds_note_value(&f->rows->small_herds, by);
     if (v.sample.unmatched && (by->copies || !may_be_forgotten(f, r, by, v.verdict)))
         pools_mark(f->pools, by->client, POOLS_UNMATCHED);
     v.sample.took.ms = row_age(r->missed_ms, by->now);

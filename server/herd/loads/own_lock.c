@@ -11,6 +11,12 @@ enum {
     OVERDUE_MIN_MS = 200,
 };
 
+struct lock_evidence own_lock_certain(void)
+{
+    return (struct lock_evidence){
+        .certain = OWN_LOCK_EXCLUDES, .suspected = OWN_LOCK_EXCLUDES, .spare = SPARE_SURE};
+}
+
 static struct lock_evidence refute(struct lock_evidence e, uint8_t ignores)
 {
     return (struct lock_evidence){.ignores = e.ignores > ignores ? e.ignores : ignores};
@@ -44,8 +50,7 @@ struct lock_evidence own_lock_learn(struct lock_evidence e, const struct fetchin
     e.certain = (uint8_t)own_lock_of(e, now);
     e.serial = (v->sign == SIGN_SERIAL_VALUE && e.ignores == 0 ? e.serial + 1u : 0) & 15;
     if (e.serial == SERIAL_SURE) /* each refusal causes the next load, so the key would never become quiet */
-        return (struct lock_evidence){
-            .certain = OWN_LOCK_EXCLUDES, .suspected = OWN_LOCK_EXCLUDES, .spare = SPARE_SURE};
+        return own_lock_certain();
     switch (v->sign) {
     case SIGN_NONE: return e;
     case SIGN_ONE_MISS: /* after a refused value, the next holder's second read looks like this */

@@ -48,6 +48,9 @@ static inline enum own_lock own_lock_of(struct lock_evidence e, instant now)
                                                                                           : e.certain;
 }
 
+/* Returns the evidence of a lock that excludes all other clients. */
+struct lock_evidence own_lock_certain(void);
+
 struct fetching_value;
 /* Returns the evidence after this value. */
 struct lock_evidence own_lock_learn(struct lock_evidence evidence, const struct fetching_value *value,

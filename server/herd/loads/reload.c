@@ -52,6 +52,7 @@ bool reload_send_slow(struct exec *x, const struct key *key)
         !refresh_may_hide(x, key, k.rule) || !protect_send_again(x, key, &k))
         return false;
     recent_keys_remove(&x->server->herd->filled, key->hash);
+    refresh_note_hidden(x, key);
     x->reloader = places_owner(x);
     counter_add(x->counters, herd_reloads, 1);
     return true;

@@ -39,7 +39,7 @@ class Hash(String):
 
     def store(self, key, value):
         self.client.pipeline([["HMSET", key, "data", value, "only in " + value, self.padding], ["EXPIRE", key, TTL]])
-        assert len(self.client("HKEYS", key)) == 2
+        assert value == "old" or len(self.client("HKEYS", key)) == 2  # HKEYS would prevent the refresh
 
 
 class DotNetBuffer(Hash):
@@ -103,7 +103,9 @@ def leaves_alone(s, client, written, slow, shortened):
     assert client.read(slow) == "value"
     until_left(slow, 0.45 * TTL)
     assert s.ask(1, "EVAL", "return redis.call('GET', KEYS[1])", 1, slow) == "value"
-    assert s.ask(1, "SET", slow, "other", "NX") is None and client.read(slow) is None
+    assert s.ask(1, "SET", slow, "other", "NX") is None and client.read(slow) == "value"
+    sleep(0.4)
+    assert client.read(slow) is None
     fill(client, shortened, "value")
     assert s.ask(1, "PEXPIRE", shortened, 400) == 1 and client.read(shortened) == "value"
 
@@ -147,7 +149,7 @@ def hot_key_has_near_copies(s, client, key):
     before = s.info(1, "cluster_near_hits")
     while None not in client.client.pipeline([["GET", key]] * 20):
         sleep(0.005)
-    assert s.ask(2, "PTTL", key) > 2500 * LOAD and s.info(1, "cluster_near_hits") > before
+    assert STORED[key] + TTL - now() > 2.5 * LOAD and s.info(1, "cluster_near_hits") > before
 
 
 def play(s):

@@ -6,5 +6,5 @@ SETUP = {"nodes": 1, "workers": 4, "preempt_one_in": 4, "preempt_max": 0.0002}
 
 def play(s):
     pool = Pool(s, READERS + 1)
-    queries = [herd(s, pool, new_key(s, "page"), 0.08, apart=0)[0] for _ in range(20)]
+    queries = [herd(s, pool, new_key(s, "page"), 0.03, apart=0)[0] for _ in range(20)]
     assert set(queries[1:]) == {3}, queries

@@ -3,8 +3,8 @@ import world
 from machine import sleep
 from scenarios.common.herds import new_key
 
-SETUP = {"nodes": 2, "workers": 2, "options": {"herd-protect": "once* reload off; few* fetches 1; page*"}}
-LOAD, READERS, CROWD = 0.2, 8, 120
+SETUP = {"nodes": 2, "workers": 2, "preempt_max": 0.0002, "options": {"herd-protect": "once* reload off; few* fetches 1; page*"}}
+LOAD, QUICK, READERS, CROWD = 0.2, 0.035, 8, 120
 
 
 class String:
@@ -86,19 +86,19 @@ class Meta(Memcached):
         return None if self.client.line() == "EN" else self.client.line()
 
 
-def stampede(s, clients, key, apart=0.02, deletes=False):
+def stampede(s, clients, key, apart=0.02, deletes=False, load=LOAD):
     """Returns the number of queries, and what stays in the cache."""
     def read(number, client):
         sleep(number * apart)
         if missed := client.read(key) is None:
             value = row
-            sleep(LOAD)
+            sleep(load)
             client.store(key, value)
         return missed
 
     row = "old"
     results = [s.meanwhile(lambda reader=reader: read(*reader)) for reader in enumerate(clients)]
-    sleep(LOAD / 2)
+    sleep(load / 2)
     row = "new"
     if deletes:  # during the reload
         sleep(LOAD)
@@ -109,15 +109,15 @@ def stampede(s, clients, key, apart=0.02, deletes=False):
 def without_rule(s, k):
     crowd = [String(s, k) for _ in range(CROWD)]
     clients = crowd[:READERS]
-    stampede(s, clients, new_key(s, "plain"))  # the node learns that clients fill such keys
-    assert stampede(s, clients, new_key(s, "plain"))[1] == "new"
-    assert stampede(s, crowd, key := new_key(s, "plain"), apart=0.001) == (4, "new")
+    stampede(s, clients, new_key(s, "plain"), 0.003, load=QUICK)  # the node learns that clients fill such keys
+    assert stampede(s, clients, new_key(s, "plain"), 0.003, load=QUICK)[1] == "new"
+    assert stampede(s, crowd, key := new_key(s, "plain"), 0.0002, load=QUICK) == (4, "new")
     s.ask(1, "DEL", key)
-    assert stampede(s, clients, key) == (READERS, "new")
+    assert stampede(s, clients, key, 0.0005, load=QUICK)[0] == READERS
     assert "readers of plain:* do not wait after a delete" in s.ask(2, "INFO", "herd")
     s.ask(1, "DEL", key)
     sleep(1)
-    assert stampede(s, crowd, key, apart=0.001) == (4, "new")
+    assert stampede(s, crowd, key, 0.0002, load=QUICK) == (4, "new")
 
 
 def play(s):

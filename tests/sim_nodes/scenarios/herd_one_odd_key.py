@@ -8,10 +8,11 @@ SETUP = {"nodes": 1, "preempt_max": 0.0002}
 
 def play(s):
     pool = Pool(s, READERS + 1)
-    herd(s, pool, new_key(s, "product"), 0.05)
+    for _ in range(2):
+        herd(s, pool, new_key(s, "product"), 0.03)
     for turn in range(5):
-        assert herd(s, pool, "product:404", 0.05, exists=False)[1] < 0.02 or turn == 0
+        assert herd(s, pool, "product:404", 0.03, exists=False)[1] < 0.02 or turn == 0
         assert herd(s, pool, "product:1", 0.8)[1] < 0.02 or turn == 0
         pool("DEL", "product:1")
         sleep(12)  # so that no fetch is under way any more
-    assert herd(s, pool, new_key(s, "product"), 0.05)[0] == 3
+    assert herd(s, pool, new_key(s, "product"), 0.03)[0] == 3

@@ -72,7 +72,7 @@ def early_refresh_brings_a_proven_value(s, client):
     ask(client, key, STRING)  # EXISTS would turn the refresh off
     while client("GET", key) is not None:
         sleep(0.01)
-    assert client("STRLEN", key) == 1
+    assert s.client(1)("GET", key) is not None
     client("SET", key, "fresh", "EX", 3600)
     assert client("TTL", key) > LEASE_MAX
 

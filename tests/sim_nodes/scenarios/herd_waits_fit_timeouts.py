@@ -16,13 +16,13 @@ def play(s):
 
     for key in (new_key(s, "plain") for _ in range(4)):
         assert resp("GET", key) is None
-        sleep(0.05)
+        sleep(0.04)
         resp("SET", key, "row")
     for key in "page:1", "plain:1":
         readers = [s.client(1) for _ in range(16)]  # up to 12 readers need not wait without a rule (small_herds.h)
         for reader in readers:
             reader.send(["GET", key])
-            sleep(0.002)
+            sleep(0.001)
             resp("PING")  # a node that was preempted reads several of them in any order, but the last one has to wait
         readers[-1].close()
         sleep(1)

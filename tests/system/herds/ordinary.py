@@ -2,22 +2,18 @@
 
     ordinary.py SCENE REDIS-PORT [MEMCACHED-PORT]
 
-FIRST is how many clients may load a key at the same time: 3 if the node has no rule for it, which is the default, or 1.
-
 Waits are short in these scenes, and a busy machine can be late for them. So each scene is tried several times, and
 once has to be right. A node that does it wrong never gets it right."""
-import os
 import socket
 import struct
 import sys
 import time
 
-FIRST = int(os.environ.get("FIRST", 3))
-FIRST_UNKNOWN = 8 if FIRST == 3 else 1
+FIRST = 3  # without a rule, so many clients may load a key at the same time
 TRIES = 12
 CROWD = 40
 LIFE_MS = 200
-AT_ONCE_S = 0.3  # a request that waits for another client would need 0.8 s here, because nobody stores the key
+AT_ONCE_S = 0.04  # a request that waits for another client would need 50 ms here, because nobody stores the key
 
 
 class Redis:
@@ -50,13 +46,21 @@ class Memcached(Redis):
         return value
 
 
-def learn(port, prefix, query_s=0.02):
+def learn(port, prefix):
     """Clients miss keys and store them later over other connections, so the node learns that the keys are a cache."""
     one, other = Redis(port), Redis(port)
     for i in range(12):
         one.ask(f"GET {prefix}day{i}")
-        time.sleep(query_s)
+        time.sleep(0.02)
         other.ask(f"SET {prefix}day{i} value")
+
+
+def learned_kinds(port, name):
+    """Yields a prefix for each try. After a wait in vain, which happens on a busy machine, no client waits for keys of
+    that kind for a while."""
+    for letter in "abcdefghijklmnopqrstuvwxyz"[:TRIES]:
+        learn(port, prefix := f"{name}-{letter}:")
+        yield prefix
 
 
 def figure(client, name):
@@ -69,14 +73,14 @@ def load(port, request):
         assert Redis(port).ask(request) is None
 
 
-def crowd(port, name, readers, ask):
+def crowd(port, key, readers, ask):
     """Many clients read a missing key. The first ones have to load it, and the others get the value. Returns how many had
     to load it."""
-    key = f"page:{ask}:{name}"
+    writer = Redis(port)
     for reader in readers:
         reader.send(f"{ask} {key}")
     time.sleep(0.02)
-    return store(Redis(port), key, readers)
+    return store(writer, key, readers)
 
 
 def store(writer, key, readers):
@@ -89,64 +93,37 @@ def store(writer, key, readers):
 
 
 def one_query(port, _):
-    learn(port, "page:")
     readers = [Redis(port) for _ in range(CROWD)]
-    return any(crowd(port, i, readers, "GET") == FIRST for i in range(TRIES))
-
-
-def first_crowd(port, _):
-    """Nobody has stored such a key before, so the node does not know yet that clients do it."""
-    readers = [Redis(port) for _ in range(CROWD)]
-    for i in range(TRIES):
-        key = f"new{i}:1" if i % 2 else f"new{i}"
-        for reader in readers:
-            reader.send(f"GET {key}")
-        time.sleep(0.02)
-        if store(Redis(port), key, readers) == FIRST_UNKNOWN:
-            return True
-    return False
+    return any(crowd(port, kind + "1", readers, "GET") == FIRST for kind in learned_kinds(port, "page"))
 
 
 def long_reply(port, _):
-    """The value is so long that the node sends it in pieces."""
-    other, writer, *first = (Redis(port) for _ in range(FIRST + 2))
+    """The value is so long that the node sends it in pieces. Run it with a rule that has a long `park`."""
+    loader, other, writer = (Redis(port) for _ in range(3))
     pairs = [word for n in range(20000) for word in (str(n), f"{n:050}")]
-    for i in range(TRIES):
-        # After a wait in vain, which happens on a busy machine, no client waits for keys of this kind for a while.
-        key = f"page{i}:1"
-        learn(port, f"page{i}:", 0.15)
-        # Too long for a request in a single line. All but its last word arrives before the client begins to wait.
-        words = ["HSET", key, *pairs]
-        parts = [part for word in words for part in (f"${len(word)}", word)]
-        writer.send(f"*{len(words)}", *parts[:-1])
-        for client in first:
-            assert client.ask(f"HGETALL {key}") == "*0"
-        other.send(f"HGETALL {key}")
-        time.sleep(0.02)
-        writer.send(parts[-1])
-        assert writer.hear() == ":20000"
-        count = int(other.hear()[1:])
-        assert sorted(other.hear() for _ in range(count)) == sorted(pairs[:count])
-        assert other.ask("PING") == "+PONG"
-        if count > 0:
-            return True
-    return False
+    assert loader.ask("HGETALL page:1") == "*0"
+    other.send("HGETALL page:1")
+    while figure(writer, "herd_parked") == 0:
+        time.sleep(0.001)
+    words = ["HSET", "page:1", *pairs]  # too long for a request in a single line
+    loader.send(f"*{len(words)}", *(part for word in words for part in (f"${len(word)}", word)))
+    assert loader.hear() == ":20000"
+    return sorted(hear_all(other, len(pairs))) == sorted(pairs) and other.ask("PING") == "+PONG"
 
 
 def several_keys(port, memcached):
-    """A page needs ten keys, and reads them with one request. The first reader loads the missing ones."""
-    learn(port, "page:")
+    """A page needs two keys, and reads them with one request. The first reader loads the missing ones."""
     other, writer, *first = (Redis(port) for _ in range(FIRST + 2))
-    for i in range(TRIES):
-        keys = [f"page:{i}-{n}" for n in range(10)]
+    for kind in learned_kinds(port, "page"):
+        keys = [kind + "1", kind + "2"]
         mget = "MGET " + " ".join(keys)
         for client in first:
-            assert ask_all(client, mget, 10) == [None] * 10
+            assert ask_all(client, mget, 2) == [None, None]
         other.send(mget)
-        time.sleep(0.02)
-        for key in keys * FIRST:
-            writer.ask(f"SET {key} {key} EX 600")
-        if hear_all(other, 10) == keys:
+        time.sleep(0.01)
+        for _ in range(FIRST):
+            writer.ask("MSET " + " ".join(f"{key} {key}" for key in keys))
+        if hear_all(other, 2) == keys:
             return does_not_wait_if_one_is_free(port)
     return False
 
@@ -154,10 +131,10 @@ def several_keys(port, memcached):
 def does_not_wait_if_one_is_free(port):
     """The second reader has to query the database anyway, because nobody loads one of its keys."""
     other = Redis(port)
-    for i in range(TRIES):
-        load(port, f"GET page:taken{i}")
+    for kind in learned_kinds(port, "half"):
+        load(port, f"GET {kind}1")
         begun = time.monotonic()
-        assert ask_all(other, f"MGET page:taken{i} page:free{i}", 2) == [None, None]
+        assert ask_all(other, f"MGET {kind}1 {kind}2", 2) == [None, None]
         if time.monotonic() - begun < AT_ONCE_S:
             return True
     return False
@@ -174,9 +151,8 @@ def ask_all(client, line, count):
 
 
 def one_query_for_memcached(port, memcached):
-    learn(port, "page:")
     readers = [Memcached(memcached) for _ in range(CROWD)]
-    return any(crowd(port, i, readers, "get") == FIRST for i in range(TRIES))
+    return any(crowd(port, kind + "1", readers, "get") == FIRST for kind in learned_kinds(port, "text"))
 
 
 class Dalli:
@@ -200,16 +176,14 @@ class Dalli:
 
 def late_for_memcached(port, memcached):
     """A query takes longer than memjs or Mimir's client would wait. dalli and most clients with the text protocol wait
-    longer."""
-    learn(port, "page:", 0.2)
+    longer. Run it with a rule."""
     text, binary, writer = Memcached(memcached), Dalli(memcached), Redis(port)
     for i in range(TRIES):
-        load(port, f"GET page:{i}")
+        assert writer.ask(f"GET page:{i}") is None
         text.send(f"get page:{i}")
         binary.send(0, f"page:{i}")
         time.sleep(0.2)
-        for _ in range(FIRST):
-            writer.ask(f"SET page:{i} value")
+        writer.ask(f"SET page:{i} value")
         if [text.hear(), binary.hear()] == ["value", "value"]:
             return True
     return False
@@ -378,34 +352,28 @@ def locked_keys(port, _):
         time.sleep(0.01)
         one.ask(f"SET page:{i} value EX 600")
     print("waited", [round(s, 3) for s in waited])
-    return sorted(waited[10:])[10] < 0.05
+    return sorted(waited[10:])[10] < 0.025
 
 
-def shares(shared, key, together):
+def shares(port, shared, key, together):
     """Several threads use one connection. Returns how long the second one has to wait for its value."""
+    load(port, f"GET {key}")
     begun = time.monotonic()
     if together:
         shared.send(f"GET {key}", "GET other")
     else:
         shared.send(f"GET {key}")
-        time.sleep(0.02)
+        time.sleep(0.005)
         shared.send("GET other")
     assert shared.hear() is None and shared.hear() == "here"
     return time.monotonic() - begun
 
 
 def shared_connection(port, _):
-    learn(port, "page:")
     shared = Redis(port)
     shared.ask("SET other here")
-    for together in (True, False):
-        quick = False
-        for i in range(TRIES):
-            load(port, f"GET page:{together}{i}")
-            quick = quick or shares(shared, f"page:{together}{i}", together) < AT_ONCE_S
-        if not quick:
-            return False
-    return True
+    return all(any(shares(port, shared, kind + "1", together) < AT_ONCE_S for kind in learned_kinds(port, f"shared-{together}"))
+               for together in (True, False))
 
 
 def own_reads(port, memcached):
@@ -479,29 +447,14 @@ def herd_behind_a_proxy(_, memcached):
     return [proxy.hear() for _ in range(misses)] == ["STORED"] * CROWD
 
 
-def never_stored_by_many(port, _):
-    """Many clients read flags that are never stored, right after the start. The node lets them wait a few times, and
-    then no more."""
-    readers = [Redis(port) for _ in range(12)]
-    waited = []
-    for i in range(12):
-        begun = time.monotonic()
-        for reader in readers:
-            reader.send(f"GET flag{i}:1")
-        assert [reader.hear() for reader in readers] == [None] * 12
-        waited.append(time.monotonic() - begun)
-    parked = figure(readers[0], "herd_parked")
-    print("waited", [round(s, 3) for s in waited], "parked", parked)
-    return 0 < parked <= 4 * 6
-
-
 def never_stored(port, _):
     """Clients never store flags, so no client waits for them, and `herd_parked` stays 0."""
-    one, other = Redis(port), Redis(port)
-    for i in range(60):
-        one.ask(f"GET flag:{i}")
-        assert other.ask(f"GET flag:{i}") is None
-    return figure(one, "herd_parked") == 0
+    readers = [Redis(port) for _ in range(CROWD)]
+    for i in range(12):
+        for reader in readers:
+            reader.send(f"GET flag:{i}")
+        assert [reader.hear() for reader in readers] == [None] * CROWD
+    return figure(readers[0], "herd_parked") == 0
 
 
 def main():

@@ -5,6 +5,7 @@
 #include "server/base/check.h"
 #include "server/core/stats/command_stats.h"
 #include "server/core/hooks.h"
+#include "server/herd/herd.h"
 #include "server/net/conn.h"
 #include "server/nodes/remote/news/script_text.h"
 #include "server/nodes/remote/link/link.h"
@@ -348,7 +349,9 @@ void queue_wait(struct exec *x)
     s->insists = f->extras != NULL && f->extras->has_miss && !remote_miss_may_block_itself(&f->extras->miss);
     /* CLIENT UNBLOCK finds the client through its struct push. */
     s->waits_by_wish = openly && (f->row->flags & CMD_BLOCKING) && push_of(x) != NULL;
-    s->park_until = (instant){0};
+    s->park_until = s->yields && f->extras != NULL && f->extras->reads && f->extras->has_miss
+                        ? herd_remote_wait_end(x, f->extras->miss.tally)
+                        : (instant){0};
     s->park_look = a->state == ASK_OPEN ? a->look : (instant){0};
 }
 

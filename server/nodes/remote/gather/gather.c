@@ -6,6 +6,7 @@
 #include "server/base/check.h"
 #include "server/core/post.h"
 #include "server/core/state.h"
+#include "server/herd/herd.h"
 #include "server/net/conn.h"
 #include "server/nodes/remote/ask/late_delete.h"
 #include "server/push/park.h"
@@ -443,6 +444,8 @@ bool gather_waits(struct exec *x, struct gather *g, bool open)
         exec_park_look(x, (span){0}, look);
         x->session->yields = yields(g);
         x->session->insists = !g->may_block_itself;
+        if (x->session->yields)
+            x->session->park_until = herd_remote_wait_end(x, g->tally);
     }
     return true;
 }

@@ -226,12 +226,6 @@ static void new_kinds_are_tried(void **state)
     waste_waits("flag:1", 1);
     assert_true(fill_profile("flag:3").wasted_wait);
     assert_false(fill_profile("page:1").wasted_wait);
-    waste_waits("lock:1", 1);
-    waste_waits("job:1", 1);
-    assert_true(fill_profile("page:1").wasted_wait); /* many programs have a kind for each key */
-    fills("page:1", 1);
-    assert_false(fill_profile("user:1").wasted_wait);
-    assert_true(fill_profile("flag:1").wasted_wait);
     fills("flag:1", 3);
     assert_false(fill_profile("flag:2").wasted_wait); /* the values were late */
 }
