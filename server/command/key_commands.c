@@ -1,11 +1,9 @@
-/* key_commands.c - DEL, EXPIRE, TTL, KEYS and other commands that work with keys of any type.
- *
- * Commands with several keys handle them one after the other. string.c explains why they are not isolated
- * from other clients. */
+/* key_commands.c - DEL, EXPIRE, TTL, KEYS and other commands that work with keys of any type. */
 #include "protocol/resp.h"
 #include "server/base/glob.h"
 #include "server/core/hooks.h"
 #include "server/command/arguments.h"
+#include "server/command/atomic/one_moment.h"
 #include "server/command/fills/fills.h"
 #include "server/command/handlers.h"
 #include "server/command/run.h"
@@ -43,30 +41,43 @@ void cmd_del(struct exec *x, struct request *rq)
     reply_integer(x, dropped);
 }
 
-static void count_present(struct exec *x, struct request *rq, bool used)
+static bool count_present(struct exec *x, const struct request *rq, struct read_set *set, bool used)
 {
     struct key keys[KEYS_AT_ONCE];
     struct store_peek found;
     int64_t present = 0;
 
     for (uint32_t i = 1; i < rq->argc;) {
-        uint32_t n = fetch_keys(x, rq, i, 1, keys);
+        uint32_t n = moment_fetch(x, rq, i, set, keys);
 
         for (uint32_t k = 0; k < n; k++)
             present += look_at_key(x, &keys[k], used, &found);
         i += n;
     }
+    if (!moment_holds(set))
+        return false;
     reply_integer(x, present);
+    return true;
+}
+
+static bool count_existing(struct exec *x, const struct request *rq, struct read_set *set)
+{
+    return count_present(x, rq, set, false);
+}
+
+static bool count_touched(struct exec *x, const struct request *rq, struct read_set *set)
+{
+    return count_present(x, rq, set, true);
 }
 
 void cmd_exists(struct exec *x, struct request *rq)
 {
-    count_present(x, rq, false);
+    read_at_one_moment(x, rq, count_existing);
 }
 
 void cmd_touch(struct exec *x, struct request *rq)
 {
-    count_present(x, rq, true);
+    read_at_one_moment(x, rq, count_touched);
 }
 
 void cmd_type(struct exec *x, struct request *rq)

@@ -6,6 +6,7 @@
 #include "server/command/arguments.h"
 #include "server/command/fills/fills.h"
 #include "server/command/handlers.h"
+#include "server/command/run.h"
 #include "server/command/value.h"
 #include "server/command/words.h"
 #include "server/herd/protect.h"
@@ -323,13 +324,15 @@ void cmd_invalidate(struct exec *x, struct request *rq)
     struct key keys[KEYS_AT_ONCE];
     struct store_edit edit;
     int64_t there = 0;
-    bool exists;
+    bool began = false, exists;
 
     if (names_group(rq)) {
         /* command_row() is called only if a mode is set, so such a request may arrive here */
         cmd_invalidate_group(x, rq);
         return;
     }
+    if (rq->argc > 2 && !command_begin_group(x, rq, 1, &began))
+        return;
     for (uint32_t i = 1; i < rq->argc;) {
         uint32_t n = fetch_keys(x, rq, i, 1, keys);
 
@@ -341,5 +344,6 @@ void cmd_invalidate(struct exec *x, struct request *rq)
         }
         i += n;
     }
+    command_end_ordered(x, began);
     reply_integer(x, there);
 }

@@ -4,10 +4,7 @@
 #include "server/herd/protect.h"
 #include "server/push/park.h"
 
-enum {
-    PIECE_BYTES = 256 * 1024,
-    PIECE_NS = 300 * 1000, /* how long a piece may keep other clients waiting */
-};
+enum { PIECE_NS = 300 * 1000 }; /* how long a piece may keep other clients waiting */
 
 /* The rest of a request. It has its own copy of the keys, because the bytes of the request are already
  * gone. */

@@ -2,7 +2,7 @@
  *
  * Copying ten thousand values takes ten milliseconds, and all other clients of the worker would have to wait
  * for it. So a long reply is continued by a producer (session.h). The keys are then read at different
- * moments, but this can happen with every request that names several keys.
+ * moments, which memcached's `get` allows. MGET reads them all at once (held_reply.h).
  *
  * The whole reply is written at once if one of the keys could make the request wait or send it to another
  * node: with rules of herd-protect, with origins, or in a cluster. The same is true in a transaction, and if
@@ -11,6 +11,8 @@
 #define CORRAL_COMMAND_PIECES_H
 
 #include "server/core/exec.h"
+
+enum { PIECE_BYTES = 256 * 1024 };
 
 struct piece {
     bool is_all;      /* no limit: the piece contains all remaining keys */

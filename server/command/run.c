@@ -232,12 +232,11 @@ bool command_begin_group(struct exec *x, const struct request *rq, uint32_t key_
 {
     unsigned kept = 0;
 
-    *began = false;
-    if (x->alone || !journal_is_on(x->server->journal))
-        return true;
-    for (uint32_t i = 1; i < rq->argc && kept < 2; i += key_step)
-        kept += store_keeps(x->store, x->db, rq->argv[i]);
-    *began = kept == 2;
+    if (!x->alone && journal_is_on(x->server->journal)) {
+        for (uint32_t i = 1; i < rq->argc && kept < 2; i += key_step)
+            kept += store_keeps(x->store, x->db, rq->argv[i]);
+    }
+    *began = kept == 2 || command_has_rivals(x);
     return !*began || command_begin_alone_for(x, command_find(rq->argv[0]), rq, REACH_OWN_KEYS);
 }
 
@@ -259,12 +258,21 @@ static void await_earlier_writes(struct exec *x, const struct command *command, 
         receipts_await_key(x->worker, rq->argv[keys_word(keys, i)]);
 }
 
+/* Returns true for SUNION, PFCOUNT, LMPOP and the like. Commands that can be divided between nodes, such as
+ * MGET and DEL, and those that may wait, isolate themselves. */
+static bool combines_keys(const struct exec *x, const struct command *command, const struct request *rq)
+{
+    return (command->flags & (CMD_READONLY | CMD_WRITE)) && !(command->flags & CMD_BLOCKING) &&
+           command->asks == ASK_BY_KEYS && x->server->workers_len > 1 &&
+           keys_count(command_keys(command, rq)) > 1 && used_keys_are_named(command, rq);
+}
+
 static void __attribute__((noinline))
 run_specially(struct exec *x, const struct command *command, struct request *rq)
 {
     if (protect_on(x))
         probes_note(x, command, rq);
-    if (!(command->flags & CMD_EXCLUSIVE) || x->alone) {
+    if (x->alone || !((command->flags & CMD_EXCLUSIVE) || combines_keys(x, command, rq))) {
         admission_call(x, command, rq);
     } else if (command_begin_alone_for(x, command, rq, REACH_OWN_KEYS)) {
         own_writes_begin(x->local); /* such commands may write several keys */
@@ -278,10 +286,12 @@ run_specially(struct exec *x, const struct command *command, struct request *rq)
 
 static inline void run_handler(struct exec *x, const struct command *command, struct request *rq)
 {
-    uint32_t kind = command->flags & (CMD_WRITE | CMD_DENYOOM | CMD_EXCLUSIVE | CMD_BLOCKING | CMD_ASKS_LATE);
+    uint32_t kind = command->flags & (CMD_WRITE | CMD_DENYOOM | CMD_EXCLUSIVE | CMD_BLOCKING | CMD_ASKS_LATE |
+                                      CMD_MOVABLE_KEYS);
 
-    if (kind == CMD_ASKS_LATE || kind == (CMD_WRITE | CMD_DENYOOM) || (kind == 0 && !protect_on(x)))
-        command->handler(x, rq); /* like GET or SET */
+    if (kind == CMD_ASKS_LATE || kind == (CMD_WRITE | CMD_DENYOOM) ||
+        (kind == 0 && command->last_key == command->first_key && !protect_on(x)))
+        command->handler(x, rq); /* like GET, SET or TTL */
     else
         run_specially(x, command, rq);
 }

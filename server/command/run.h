@@ -3,6 +3,7 @@
 #define CORRAL_COMMAND_RUN_H
 
 #include "server/core/command.h"
+#include "server/core/state.h"
 
 /* ---- atomic requests; base/gate.h ---- */
 
@@ -29,10 +30,18 @@ void command_alone_with_all(struct exec *x);
  * keys which were written to. */
 void command_end_alone(struct exec *x);
 
+/* Returns true if other workers could use the keys of this request between two of its steps, and it has to
+ * keep them out itself. In a cluster, MGET, MSET and the like are atomic only per key. */
+static inline bool command_has_rivals(const struct exec *x)
+{
+    return !x->alone && x->server->workers_len > 1 && x->worker->links == NULL;
+}
+
 /* For a change that must run alone only while the journal is on (journal/core/recording.h). Returns false
  * like command_begin_alone(). Pass *began on to the second function. */
 bool command_begin_ordered(struct exec *x, bool *began);
-/* The same for MSET and DEL, whose changes must be one group if several of these keys are kept. */
+/* The same for MSET, DEL and INVALIDATE of several keys. They run alone if they have rivals, or if the
+ * journal must record several of these keys as one group. */
 bool command_begin_group(struct exec *x, const struct request *rq, uint32_t key_step, bool *began);
 void command_end_ordered(struct exec *x, bool began);
 

@@ -126,6 +126,7 @@ struct producer {
     /* A large value from which the reply is made, or NULL. The producer has pinned it. It is not in `held`,
      * because the store may still have it. */
     struct blob *blob;
+    const struct out *rest; /* the same for the large values of a reply that is already written, or NULL */
     /* Messages for the client, kept until the reply is complete, because they must not appear inside it. */
     struct out aside;
 };

@@ -46,12 +46,14 @@ static size_t values_held(const struct out *out, bool answers)
     return seen > 0 ? (size_t)((double)out->pinned_bytes * (double)held / (double)seen) : 0;
 }
 
-/* The same, with the value from which a long reply is made. */
+/* The same, with the values from which a long reply is made. */
 static size_t all_values_held(const struct conn *c)
 {
-    const struct blob *blob = c->session.producer != NULL ? c->session.producer->blob : NULL;
+    const struct producer *producer = c->session.producer;
+    const struct blob *blob = producer != NULL ? producer->blob : NULL;
 
     return values_held(&c->pending, false) +
+           (producer != NULL && producer->rest != NULL ? values_held(producer->rest, false) : 0) +
            (blob != NULL ? blob->capacity / atomic_load_explicit(&blob->pins, memory_order_relaxed) : 0);
 }
 

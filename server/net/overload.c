@@ -123,8 +123,9 @@ void overload_close(struct conn *c)
 {
     struct worker *w = c->worker;
     struct store_stats stats;
+    const struct producer *producer = c->session.producer;
     bool had_values =
-        c->pending.pins_len > 0 || (c->session.producer != NULL && c->session.producer->blob != NULL);
+        c->pending.pins_len > 0 || (producer != NULL && (producer->blob != NULL || producer->rest != NULL));
 
     counter_add(&w->counters, evicted_clients, 1);
     if (worker_may_log(w))

@@ -12,3 +12,12 @@ setup() { load helper; }
     needs redis-server
     "$CORRAL_ROOT/tests/order/judge" --redis redis-server --forms all --requests 2000 3>&-
 }
+
+@test "a long MGET shows no part of a write, although it is sent in pieces" {
+    "$CORRAL_ROOT/tests/order/judge" --threads 1 --forms multi-key --value-bytes 100000 --requests 500 3>&-
+}
+
+# bats test_tags=extended
+@test "the judge of the order finds nothing in a node with four threads" {
+    "$CORRAL_ROOT/tests/order/judge" --threads 4 --forms multi-key+pipeline all --requests 10000 3>&-
+}

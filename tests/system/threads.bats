@@ -10,6 +10,13 @@ teardown() { stop_all; }
     python3 -B "$BATS_TEST_DIRNAME/threads/transfers.py" 3>&-
 }
 
+# bats test_tags=extended
+@test "on one node, each command with several keys takes effect at one moment" {
+    needs python3
+    start_node --threads 4
+    python3 -B "$BATS_TEST_DIRNAME/threads/one_moment.py" "$PORT"
+}
+
 @test "CLIENT LIST has the clients of all threads, the oldest one first" {
     local fd id ids=
 

@@ -1,7 +1,6 @@
 /* algebra.c - SUNION, SINTER, SDIFF and similar commands: the union, intersection and difference of sets.
  *
- * The sets are locked and read one after the other, so other clients may change them in between. Commands
- * that store the result are CMD_EXCLUSIVE, so that no change is lost between reading and writing. */
+ * The sets are locked and read one after the other. They are claimed, so nobody changes them meanwhile. */
 #include <stdlib.h>
 
 #include "server/core/command.h"

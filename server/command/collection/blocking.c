@@ -136,6 +136,19 @@ static void time_out(struct exec *x, const struct request *rq)
         reply_null_array(x);
 }
 
+bool take_at_one_moment(struct exec *x, const struct request *rq, const struct waiting *w)
+{
+    bool taken;
+
+    if (keys_count(w->keys) == 1 || !command_has_rivals(x))
+        return w->take(x, rq, w->wish);
+    if (!command_begin_alone_for(x, command_find(rq->argv[0]), rq, REACH_OWN_KEYS))
+        return true;
+    taken = w->take(x, rq, w->wish);
+    command_end_alone(x);
+    return taken;
+}
+
 void take_or_wait(struct exec *x, const struct request *rq, const struct waiting *w)
 {
     const struct blocked_pop *pop = x->session->pop;
@@ -159,7 +172,7 @@ void take_or_wait(struct exec *x, const struct request *rq, const struct waiting
         if (!w->take(x, rq, w->wish))
             w->answers_null ? reply_null(x) : reply_null_array(x);
     } else if (pop != NULL || !(w->in_turn && others_wait(x, rq, w->keys) ? is_refused(x, rq, w)
-                                                                          : w->take(x, rq, w->wish))) {
+                                                                          : take_at_one_moment(x, rq, w))) {
         wait(x, command_find(rq->argv[0]), rq, w);
     }
 }

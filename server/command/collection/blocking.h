@@ -26,6 +26,9 @@ struct waiting {
     span (*time_to_look)(struct exec *x, const struct request *rq, const void *wish);
     const void *wish;
 };
+/* Calls waiting->take() while no other worker changes the keys. Also returns true if the request was refused
+ * instead, or has to begin again. */
+bool take_at_one_moment(struct exec *x, const struct request *rq, const struct waiting *waiting);
 /* Replies to the request at once if a key has something for it. Otherwise, lets it wait. */
 void take_or_wait(struct exec *x, const struct request *rq, const struct waiting *waiting);
 /* Returns true if the request must not time out yet: it has not looked at its keys, and one of them may be

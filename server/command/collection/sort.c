@@ -1,7 +1,7 @@
 /* sort.c - SORT and SORT_RO: sort the elements of a list or set, also by the values of other keys.
  *
  * The elements are copied first, because the keys of BY and GET have to be opened one after the other. So
- * other clients may change these keys in between. Only with STORE, the command runs alone. */
+ * the command runs alone if it has such keys, or STORE. */
 #include <errno.h>
 #include <math.h>
 #include <stdlib.h>
@@ -514,7 +514,8 @@ static void run_sort(struct exec *x, struct request *rq, bool may_store)
 
     if (!read_sort_words(&s, may_store))
         return;
-    alone = s.store != 0 && !x->alone;
+    alone = (s.store != 0 && !x->alone) ||
+            ((s.gets > 0 || (s.by != 0 && !s.by_nothing)) && command_has_rivals(x));
     if (!alone || command_begin_alone(x)) {
         sort_elements(&s);
         if (alone)

@@ -422,7 +422,7 @@ static void read_or_wait(struct exec *x, const struct request *rq, bool of_group
     waiting.timeout = w.timeout;
     waiting.time_to_look = w.claims ? time_to_claim : NULL;
     if (!w.blocks) {
-        if (!waiting.take(x, rq, &w))
+        if (!take_at_one_moment(x, rq, &waiting))
             reply_null_array(x);
         return;
     }

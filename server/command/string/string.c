@@ -4,17 +4,13 @@
  * (2) SET and similar commands create a new item. So the old expiry time, memcached flags and leases are
  *     lost. INCR and APPEND change the item, so it keeps its expiry time and flags.
  * (3) If a write is refused, the old value stays, and the reply is only the error.
- *
- * Commands with several keys are not isolated: between two keys of an MSET, MGET or DEL, other clients may
- * read and write. To prevent this, each command would have to lock many shards and wait for the slowest one.
- * Clients that need isolation can use MULTI, for which all other clients have to wait. */
+ * (4) MSET claims its keys, so nobody sees a part of it. */
 #include "server/core/hooks.h"
 #include "server/command/admission/admission.h"
 #include "server/command/arguments.h"
 #include "server/command/fills/fills.h"
 #include "server/command/run.h"
 #include "server/command/handlers.h"
-#include "server/command/pieces.h"
 #include "server/command/string/value_options.h"
 #include "server/command/tags.h"
 #include "server/command/value.h"
@@ -30,52 +26,6 @@ void cmd_get(struct exec *x, struct request *rq)
     struct key key = exec_key(x, rq, 1);
 
     reply_value_of(x, &key);
-}
-
-static uint32_t values_of_some(struct exec *x, const struct request *rq, uint32_t from,
-                               const struct piece *piece)
-{
-    struct key keys[KEYS_AT_ONCE];
-
-    do {
-        uint32_t n = fetch_keys(x, rq, from, 1, keys), k = 0;
-
-        do {
-            if (x->gathered != NULL)
-                hooks.put_answers_before(x);
-            reply_value_of(x, &keys[k]);
-        } while (++k < n && x->session->parked == PARK_NOT && !piece_is_full(x, piece));
-        from += x->session->parked == PARK_NOT ? k : n;
-    } while (from < rq->argc && x->session->parked == PARK_NOT && !piece_is_over(x, piece));
-    return from;
-}
-
-static uint32_t more_values(struct exec *x, const struct request *rq, uint32_t from,
-                            const struct piece *piece, uint32_t *hits)
-{
-    struct several_keys several;
-
-    (void)hits;
-    protect_begin(x, &several);
-    from = values_of_some(x, rq, from, piece);
-    protect_end(x, &several);
-    return from;
-}
-
-void cmd_mget(struct exec *x, struct request *rq)
-{
-    static const struct pieces_kind kind = {.some = more_values};
-    struct piece piece = piece_first(x, rq->argc - 1);
-    struct several_keys several;
-    uint32_t next;
-
-    protect_begin(x, &several);
-    reply_array(x, rq->argc - 1 + (x->gathered != NULL ? hooks.answers_elsewhere(x) : 0));
-    next = values_of_some(x, rq, 1, &piece);
-    if (x->gathered != NULL && x->session->parked == PARK_NOT)
-        hooks.put_answers_left(x);
-    if (!protect_end(x, &several) && next < rq->argc)
-        pieces_go_on(x, rq, next, 0, &kind);
 }
 
 void cmd_strlen(struct exec *x, struct request *rq)
