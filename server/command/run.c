@@ -270,8 +270,6 @@ static bool combines_keys(const struct exec *x, const struct command *command, c
 static void __attribute__((noinline))
 run_specially(struct exec *x, const struct command *command, struct request *rq)
 {
-    if (protect_on(x))
-        probes_note(x, command, rq);
     if (x->alone || !((command->flags & CMD_EXCLUSIVE) || combines_keys(x, command, rq))) {
         admission_call(x, command, rq);
     } else if (command_begin_alone_for(x, command, rq, REACH_OWN_KEYS)) {
@@ -280,6 +278,8 @@ run_specially(struct exec *x, const struct command *command, struct request *rq)
         own_writes_end(x->local);
         command_end_alone(x);
     }
+    if (protect_on(x))
+        probes_note(x, command, rq);
     if ((command->flags & CMD_WRITE) && receipts_are_open(&x->server->receipts))
         await_earlier_writes(x, command, rq);
 }

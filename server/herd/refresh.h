@@ -40,8 +40,8 @@ bool refresh_suits_request(const struct exec *x, const struct herd_rule *rule);
 /* The same, but it also checks the key. */
 bool refresh_may_hide(struct exec *x, const struct key *key, const struct herd_rule *rule);
 
-/* Call this before a command like EXISTS or HLEN tells a client about a key with a rule. Its application may
- * rely on a read that agrees, over any connection. So for a while, all reads get the value. */
+/* Call this when a command like EXISTS or HLEN has found a key with a rule. Its application may rely on
+ * a read that agrees, over any connection. So for a while, all reads get the value. */
 void refresh_note_probe(struct exec *x, const struct key *key);
 
 /* Call this when a client gets a miss although there is a value. */

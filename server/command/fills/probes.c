@@ -16,7 +16,7 @@ void probes_note(struct exec *x, const struct command *command, const struct req
 {
     struct key_words words;
 
-    if (!(command->flags & CMD_READONLY) || reads_value(command))
+    if (!(command->flags & CMD_READONLY) || reads_value(command) || x->session->parked != PARK_NOT)
         return;
     words = command_keys(command, rq);
     for (uint32_t n = 0; n < keys_count(words); n++) {
@@ -24,8 +24,10 @@ void probes_note(struct exec *x, const struct command *command, const struct req
 
         if (protect_has_rule(x, rq->argv[i])) {
             struct key key = exec_key(x, rq, i);
+            struct store_peek found;
 
-            refresh_note_probe(x, &key);
+            if (peek_at_key(x, &key, false, &found))
+                refresh_note_probe(x, &key);
         }
     }
 }

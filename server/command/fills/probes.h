@@ -5,7 +5,7 @@
 
 #include "server/core/command.h"
 
-/* Call this before the handler of a command that writes nothing, if there are rules. */
+/* Call this after the handler of a command, if there are rules. */
 void probes_note(struct exec *x, const struct command *command, const struct request *rq);
 
 #endif
