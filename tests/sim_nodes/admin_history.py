@@ -2,7 +2,7 @@
 
 (1) No two clients get the same id, whatever their nodes, and however often these restart.
 (2) CLIENT LIST and KILL at any node reach a client, unless an upset may have cut its node off.
-(3) After CLIENT PAUSE, no node acknowledges a write until its time is over.
+(3) After CLIENT PAUSE, no node acknowledges a write until its time is over, even during an upset.
 (4) When a write is acknowledged, its redirected invalidation precedes the next reply of the client that gets it. During an
     upset, it may come MAX_DELAY later."""
 import collections
@@ -14,8 +14,7 @@ ID_LIMIT = 10 ** 14  # larger numbers lose digits when PHP or Lua prints them
 ROUNDING = 0.01      # seconds
 MAX_DELAY = 5        # seconds
 
-# `upsets` are the faults besides this pause. They may have ended all nodes that knew it.
-Pause = collections.namedtuple("Pause", "request seconds writes upsets")
+Pause = collections.namedtuple("Pause", "request seconds writes")
 
 
 def check_ids(ids):
@@ -41,4 +40,4 @@ def check_pause(pause):
     request = pause.request
     return [Violation(o.key, "a write has passed CLIENT PAUSE", [request, o]) for o in pause.writes
             if request.outcome == o.outcome == OK and request.end <= o.begin
-            and o.end < request.begin + pause.seconds - ROUNDING and not is_upset(pause.upsets, request.begin, o.end)]
+            and o.end < request.begin + pause.seconds - ROUNDING]

@@ -117,14 +117,15 @@ class Admins(Callers):
     def pause(self, seconds, mode):
         w, writes = self.weather, []
         with w.during(w.faulty, w.delays):
-            own = w.faulty[-1]
+            lives = {k: w.nodes.life_of(k) for k in w.nodes.serving()}
             request = self.caller()("CLIENT PAUSE", mode, ["CLIENT", "PAUSE", int(seconds * 1000), mode])
             w.say("  the cluster has got CLIENT PAUSE %s, for %.3f s" % (mode, seconds))
             while now() < request.begin + seconds:
                 for k in w.nodes.serving():
                     machine.Thread(lambda k=k: writes.append(self.write(k, seconds))).start()
                 sleep(0.2)
-        self.pauses.append(Pause(request, seconds, writes, [time for time in w.faulty if time is not own]))
+        if any(lives.get(k) == w.nodes.life_of(k) for k in w.nodes.serving()):  # a pause is only in memory
+            self.pauses.append(Pause(request, seconds, writes))
 
     def write(self, k, timeout):
         key, begin = "admin:%d" % next(self.numbers), now()

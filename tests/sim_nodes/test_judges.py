@@ -69,7 +69,7 @@ class Admins(Judge):
 
     def test_writes_wait(self):
         def check(write):
-            return admin_history.check_pause(admin_history.Pause(op("PAUSE", 1), 3, [write], []))
+            return admin_history.check_pause(admin_history.Pause(op("PAUSE", 1), 3, [write]))
         for write in op(SET, 1.2), op(SET, 2, length=2), op(SET, 2, outcome=UNKNOWN):
             self.finds(None, check(write))
         self.finds("a write has passed CLIENT PAUSE", check(op(SET, 2)))
