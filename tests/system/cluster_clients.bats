@@ -58,3 +58,18 @@ shows() { "${@:2}" | grep -q -- "$1"; } # TEXT COMMAND...
     is OK at 1 SET price 5
     timeout 30 grep -q '^price' <&"$listener"
 }
+
+@test "the status page lists only the clients of its own node" {
+    local http
+
+    needs curl
+    choose_port http
+    start_cluster 1 --cluster-drain-timeout 0 --http-port "$http"
+    start_member 1 --cluster-drain-timeout 0
+    eventually together 2
+    connect 0 near
+    connect 1 far
+    shows name=far at 0 CLIENT LIST
+    run -0 curl -sf "http://127.0.0.1:$http/keys"
+    [[ $output == *'"near"'* && $output != *'"far"'* ]]
+}
