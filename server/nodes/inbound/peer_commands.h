@@ -4,7 +4,8 @@
  * it knows the cluster's key. So a link only needs commands on keys, commands that concern all nodes, and
  * published messages. An attacker who has stolen the cluster's key must not get control over the node as
  * well. So commands that change options, stop the node or show passwords are refused, also inside a
- * transaction. Only the rules about keys, for example herd-protect, may be changed. */
+ * transaction. Only the rules about keys, for example herd-protect, may be changed. Of CLIENT, only the
+ * subcommands that concern all nodes are accepted (remote/gather/admin_all.h). */
 #ifndef CORRAL_PEER_COMMANDS_H
 #define CORRAL_PEER_COMMANDS_H
 

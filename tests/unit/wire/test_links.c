@@ -281,6 +281,7 @@ static void links_accept_only_commands_on_keys(void **state)
     assert_string_equal(request(&p, PEER_RESP2, "DBSIZE"), ":1\r\n");
     assert_string_equal(request(&p, PEER_RESP2, "OBJECT ENCODING k"), "$6\r\nembstr\r\n");
     assert_string_equal(request(&p, PEER_RESP2, "PUBLISH c m"), ":0\r\n");
+    assert_string_equal(request(&p, PEER_RESP2, "CLIENT KILL ID 1"), ":0\r\n");
     assert_string_equal(request(&p, PEER_TEXT, "get k none"), "VALUE k 0 1\r\nv\r\nEND\r\n");
     assert_string_equal(transaction(&p, "GET k", "PING"), "*2\r\n$1\r\nv\r\n+PONG\r\n");
     assert_string_equal(request(&p, PEER_RESP2, "GET"),
@@ -291,13 +292,13 @@ static void links_accept_only_commands_on_keys(void **state)
     refused(request(&p, PEER_RESP2, "SHUTDOWN NOW"));
     refused(request(&p, PEER_RESP2, "DEBUG SLEEP 0"));
     refused(request(&p, PEER_RESP2, "CLUSTER DRAIN"));
-    refused(request(&p, PEER_RESP2, "CLIENT LIST"));
+    refused(request(&p, PEER_RESP2, "CLIENT REPLY OFF"));
     refused(request(&p, PEER_RESP2, "MONITOR"));
     refused(request(&p, PEER_RESP2, "SUBSCRIBE c"));
     refused(request(&p, PEER_TEXT, "cache_memlimit 8"));
     refused(request(&p, PEER_TEXT, "stats"));
     refused(transaction(&p, "GET k", "CONFIG GET requirepass"));
-    assert_string_equal(request(&p, PEER_TEXT, "flush_all"), "OK\r\n");
+    assert_int_equal(request(&p, PEER_TEXT, "flush_all")[0], '+'); /* a receipt: flush_receipt.h */
     assert_string_equal(request(&p, PEER_RESP2, "DBSIZE"), ":0\r\n");
     close(p.fd);
     ask("INFO cluster", answer);
@@ -331,7 +332,7 @@ static void nodes_watch_keys_for_their_clients(void **state)
     assert_string_equal(request(&p, PEER_TEXT, "mg none v"), "EN\r\n");
     assert_string_equal(get_if_missing(&p, "none"), "*1\r\n$-1\r\n");
     assert_string_equal(get_if_missing(&p, "k"), "*-1\r\n");
-    assert_string_equal(request(&p, PEER_TEXT, "flush_all"), "OK\r\n");
+    assert_int_equal(request(&p, PEER_TEXT, "flush_all")[0], '+'); /* a receipt: flush_receipt.h */
     close(p.fd);
 }
 
