@@ -109,9 +109,9 @@ class Admins(Callers):
         for sent in iter(now, None):
             if has_invalidation(listener, key) or (overtaken or 0) > MAX_DELAY:
                 return overtaken
-            overtaken = sent - begin
-            if overtaken > MAX_DELAY:
+            if overtaken is None or sent - begin > MAX_DELAY:
                 reader("PING")  # if this connection has ended, the cache drops its copies, too
+            overtaken = sent - begin
             sleep(0.1)
 
     def pause(self, seconds, mode):
