@@ -4,12 +4,14 @@
 (2) In the end, all nodes have the same value, and it is not older than the last acknowledged one.
 
 A cluster may forget a change in an upset if its nodes have no files, or need no majority. The caller passes those upsets."""
-from history import OK, Violation
+from history import OK, UNKNOWN, Violation
 from job_history import is_upset
 
 
 def overtaken(writes, read, upsets):
     """Returns the last write that had replaced the value before the read began, or None."""
+    if any(o.value == read.value and o.outcome == UNKNOWN for o in writes):
+        return None  # a change without a reply may take effect at any time
     later = [o for o in writes if o.outcome == OK and o.end < read.begin and o.value > read.value]
     return later[-1] if later and not is_upset(upsets, later[-1].begin, read.end) else None
 

@@ -13,7 +13,7 @@ from machine import connect, now, sleep
 from workload import PORT, Gone
 
 USER, OPTION, FIRST = "staff", "slowlog-max-len", 1000
-PAUSE = 1.5   # seconds at most between two changes
+PAUSE = 0.6   # seconds at most between two changes
 LOOK = 0.15   # the same between two visits of a node
 SPREADS = 2   # seconds in which all nodes get a value
 SHARE = 0.25  # of the seeds
@@ -54,6 +54,17 @@ class Accounts(Callers):
             self.deletions |= {number} if "DELUSER" in words else set()
             call.close()  # its node may have stopped since the last change
             self.writes[name].append(call(SET, name, words)._replace(value=number))
+            if name == USER and len(self.writes[USER]) > 1 and self.writes[USER][-2].value not in self.deletions:
+                for k in self.weather.nodes.running():
+                    self.run(self.try_at_once, k, self.writes[USER][-2].value)
+
+    def try_at_once(self, k, number):
+        """A reply that comes too early is ahead of the change only for a moment."""
+        begin = now()
+        with contextlib.suppress(OSError, Gone), contextlib.closing(Visit(k, PORT, 10)) as client:
+            client("AUTH", USER, number)
+            client("SET", "account:%d" % (number % 100), 1)
+            self.uses[USER].append(Operation(GET, USER, number, begin, now(), OK, "node %d" % k))
 
     def visit(self, k, rng):
         """Clients stay connected, so that they can send a request while their node is frozen or cut off."""

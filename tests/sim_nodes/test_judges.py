@@ -381,6 +381,9 @@ class Accounts(Judge):
         self.finds("an old value was still in effect", self.check(op(GET, 6, 1)))
         self.finds(None, self.check(op(GET, 6, 1), upsets=[(4, 5)]))
 
+    def test_a_change_without_a_reply_may_come_late(self):
+        self.finds(None, account_history.check([op(SET, 1, 1, UNKNOWN), op(SET, 3, 2)], [op(GET, 6, 1)], [op(GET, 9, 1)]))
+
     def test_the_last_change_stays(self):
         self.finds("a change was undone", self.check(last=(1, 1)))
         self.finds("the nodes differ", self.check(last=(1, 2), upsets=[(4, 5)]))
