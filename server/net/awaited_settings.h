@@ -21,7 +21,7 @@ static inline bool awaited_settings_are_confirmed(const struct server *server, u
 /* Long enough for other nodes to take over from one that has failed. */
 static inline span settings_max_wait(const struct options *o)
 {
-    return (span){4000 + 3 * (int64_t)o->cluster_lease_ms};
+    return (span){3000 + 3 * (int64_t)o->cluster_lease_ms};
 }
 
 #endif

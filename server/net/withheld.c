@@ -287,10 +287,13 @@ static bool is_overdue(const struct conn *c)
  * so its outcome is unknown, too. */
 static bool is_unconfirmed(const struct conn *c)
 {
+    enum { HOPELESS_MS = 1500 }; /* longer than the wait for the file */
     struct worker *w = c->worker;
+    bool is_hopeless = w->server->stopping || serving_is_cut_off(&w->server->serving);
+    int64_t limit_ms = is_hopeless ? HOPELESS_MS : settings_max_wait(w->exec.options).ms;
 
     if (awaited_settings_are_confirmed(w->server, c->withheld->awaited_settings) ||
-        since(w->steady, c->withheld->began).ms < settings_max_wait(w->exec.options).ms)
+        since(w->steady, c->withheld->began).ms < limit_ms)
         return false;
     if (worker_may_log(w))
         log_event(LOG_LEVEL_WARNING, "change_unconfirmed",

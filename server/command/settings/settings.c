@@ -8,6 +8,7 @@
 #include "server/command/operator/effects.h"
 #include "server/core/hooks.h"
 #include "server/net/awaited_settings.h"
+#include "server/nodes/control/routes.h"
 #include "server/push/event_interest.h"
 #include "server/push/park.h"
 
@@ -298,8 +299,15 @@ bool settings_are_shared_by(const struct exec *x)
 
 bool settings_may_change(struct exec *x)
 {
-    if (!settings_are_shared_by(x) || !(x->server->modes & SERVER_BEHIND))
+    const struct routes *r = x->worker->routes.routes;
+    bool has_left = r != NULL && r->self == NOBODY;
+
+    if (!settings_are_shared_by(x) || !(has_left || (x->server->modes & SERVER_BEHIND)))
         return true;
+    if (has_left && exec_may_park(x)) { /* the node is about to stop, so the client has to reconnect anyway */
+        x->session->close_after_reply = true;
+        return false;
+    }
     if (!serving_is_cut_off(&x->server->serving) && exec_may_park(x) && !session_waits_no_more(x->session)) {
         exec_park_look(x, settings_max_wait(x->options), after(x->steady, (span){LOOK_MS}));
         x->session->waits_for = "another-node";

@@ -38,7 +38,7 @@ void settings_close(struct server *server);
 /* Returns true if the client's changes of users and shared options are for other nodes, too. */
 bool settings_are_shared_by(const struct exec *x);
 /* Call this without the lock before such a change. A node that is behind could undo later changes, or obey a
- * deleted user. Returns false if the request waits, or has got an error. */
+ * deleted user. Returns false if the request waits, has got an error, or ends its connection. */
 bool settings_may_change(struct exec *x);
 /* A client has set this option, perhaps to the value that it had. */
 void settings_note_option(struct exec *x, const char *name);
