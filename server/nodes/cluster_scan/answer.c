@@ -117,6 +117,10 @@ static void count_keys(struct answering *n)
         n->a.flags |= ANSWER_SHARES;
     if (has_outdated && n->a.count > 0)
         n->a.flags |= ANSWER_OUTDATED;
+    if (n->routes->pulls)
+        n->a.flags |= ANSWER_PULLS;
+    if (n->a.count > 0 && handover_has_leftovers(server) && bitmap_count(n->a.served) == 0)
+        n->a.flags |= ANSWER_OFFERS;
 }
 
 /* ---- pages ---- */

@@ -53,6 +53,8 @@ enum answer_flags {
     ANSWER_SHARES = 8,    /* it has items of other nodes' granules, or they have some of its own */
     ANSWER_OUTDATED = 16, /* `count` includes items that are about to be swept */
     ANSWER_RACED = 32,    /* a key has come home while the page was listed, and may be missing */
+    ANSWER_PULLS = 64,    /* it pulls items from some donor */
+    ANSWER_OFFERS = 128, /* it serves no granule, but `count` includes items of granules that it has served */
 };
 
 /* A donor, and the selected granules that a node still pulls from it. */

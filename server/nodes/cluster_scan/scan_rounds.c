@@ -120,12 +120,15 @@ void rounds_add(struct rounds *r, const struct scan_answer *a)
 
 /* ---- counting ---- */
 
-/* If two nodes claim a granule, it has moved between their answers. */
+/* If two nodes claim a granule, it has moved between their answers, or one of them has been frozen. */
 static enum round_end after_count(struct rounds *r, unsigned granules)
 {
     const struct tally_of_round *t = &r->tally;
     uint64_t quiet = r->quiet;
 
+    /* The recipients give up on a donor that freezes, and then ignore its items. */
+    if ((t->flags & (ANSWER_OFFERS | ANSWER_PULLS)) == ANSWER_OFFERS)
+        return ROUND_UNSERVED;
     r->count = t->count;
     exchange(&r->keys, &r->new_keys);
     if (r->keys.len > 0)
@@ -134,7 +137,7 @@ static enum round_end after_count(struct rounds *r, unsigned granules)
         return ROUND_UNSERVED;
     if (!(t->flags & (ANSWER_SHARES | ANSWER_MOVING)) && t->claims == granules)
         return ROUND_DONE;
-    r->quiet = t->flags & ANSWER_MOVING ? 0 : t->activity | 1;
+    r->quiet = (t->flags & ANSWER_MOVING) || t->claims != granules ? 0 : t->activity | 1;
     return r->quiet != 0 && r->quiet == quiet ? ROUND_DONE : ROUND_MOVING;
 }
 
