@@ -406,17 +406,15 @@ void herd_answered_slow(struct exec *x)
 
 void herd_note_disconnected(struct server *server, const struct session *s, struct tally *tally)
 {
-    instant now = clock_steady();
-
     tally_add(tally != NULL ? &tally->disconnected : &server->herd->disconnected, 1);
-    hang_ups_note(herd_hang_ups(server, s), since(now, s->parked_first), now);
+    max_wait_note_hang_up(server, s);
 }
 
 instant herd_remote_wait_end(const struct exec *x, const struct tally *tally)
 {
-    int64_t ms = hang_ups_limit_ms(herd_hang_ups(x->server, x->session), INT64_MAX, x->steady);
+    int64_t ms = max_wait_shorten(x, INT64_MAX);
 
-    if (ms == INT64_MAX || x->asked != NULL || tally == NULL || tally->names_park)
+    if (ms == INT64_MAX || tally == NULL || tally->names_park)
         return (instant){0};
     return after(x->session->parked_first, (span){ms});
 }

@@ -9,7 +9,6 @@
 #include "server/herd/fetch_times.h"
 #include "server/herd/loads/fetching.h"
 #include "server/herd/fill_profiles.h"
-#include "server/herd/hang_ups.h"
 #include "server/herd/herd.h"
 #include "server/herd/herd_rules.h"
 #include "server/herd/rule_stats.h"
@@ -27,7 +26,7 @@ struct herd {
     _Atomic int64_t serves_since_ms; /* it may have missed drops of groups before */
     struct waiters *waiters;
     _Atomic uint32_t pool_waits[MAX_WAIT_POOLS];      /* see max_wait_pool() */
-    struct hang_ups hang_ups[PEER_ADDRESS_HASHES][2]; /* see herd_hang_ups() */
+    struct hang_ups hang_ups[PEER_ADDRESS_HASHES][2]; /* by address, and memcached or RESP */
     struct lessees *lessees;
     struct advice advice;
     _Atomic uint64_t waits[BINS];    /* histogram of the times that answered requests have waited */
@@ -69,12 +68,6 @@ void herd_wake(void *server, uint64_t who);
 /* Call this when up to `places` more fetches may begin. Wakes requests for the keys whose turn it is. May be
  * called under the lock of a shard. */
 void herd_call_next(struct server *server, struct limit *limit, instant steady, uint32_t places);
-
-/* Clients with the same address and protocol are assumed to have the same timeout. */
-static inline struct hang_ups *herd_hang_ups(const struct server *server, const struct session *s)
-{
-    return &server->herd->hang_ups[s->address_hash][s->dialect == DIALECT_RESP];
-}
 
 static inline struct prefix herd_prefix(const struct exec *x, struct slice name)
 {

@@ -72,10 +72,7 @@ int64_t known_max_wait_ms(const struct exec *x, const struct herd_rule *rule)
 
     if (rule == NULL)
         return MAX_WAIT_HARMLESS_MS;
-    if (rule->names_park)
-        return rule->park_ms;
-    ms = is_hasty ? ms : rule->park_ms;
-    return x->asked != NULL ? ms : hang_ups_limit_ms(herd_hang_ups(x->server, x->session), ms, x->steady);
+    return rule->names_park ? rule->park_ms : max_wait_shorten(x, is_hasty ? ms : rule->park_ms);
 }
 
 void known_wait_longer(struct fetching_by *by, int64_t ms)

@@ -10,12 +10,12 @@
 #include "server/base/prefetch.h"
 #include "server/base/process/wrap.h"
 #include "server/herd/loads/fetching_row.h"
-#include "server/herd/loads/small_herds.h"
 
 enum {
     ROUNDS_MAX = 7,
     AGAIN_MAX = 3, /* so often a client may read a key again before it loads it */
-    CROWD = 8,     /* if so many requests get the value, the wait has paid, whatever else has happened */
+    SMALL_HERD = 12,
+    CROWD = 8, /* if so many requests get the value, the wait has paid, whatever else has happened */
     VALUES_MAX = 15,
     COPIES_STAY = 16, /* in a full table, loads of known copies stay so many times as long as others */
     NO_VALUE_MS = UINT16_MAX,
@@ -457,12 +457,20 @@ static bool waits_for_itself(struct row *r, const struct fetching_by *by, instan
     return !is_before(by->now, end);
 }
 
+/* Without a rule, a dozen queries do not hurt. So one of a few readers does not wait if it might then have to
+ * reload the key (reload.h), even after a load that is a fifth quicker than usual. */
+static bool is_spared(const struct row *r, const struct fetching_by *by)
+{
+    return !by->copies && !by->waits && row_fetches(r) + by->waiting < SMALL_HERD &&
+           since(by->now, r->last_miss).ms > by->took.ms * 4 / 5 / FETCHING_BURST_PART + 1;
+}
+
 /* Returns true if the request has to wait for clients that are loading the key. */
 static bool must_wait(struct row *r, const struct fetching_by *by, bool own, instant *until)
 {
     if (!(own && by->looks_twice) && awaits_old(r, by, until))
         return true;
-    if (!r->misses || !is_worth_waiting(r, by) || !are_enough(r, by, until) || small_herds_release(r, by))
+    if (!r->misses || !is_worth_waiting(r, by) || !are_enough(r, by, until) || is_spared(r, by))
         return false;
     return !(own && waits_for_itself(r, by, until));
 }

@@ -124,6 +124,8 @@ struct fetching_by {
     const struct store *store; /* knows the time of `dropped`; NULL: it was just now */
 };
 
+enum { FETCHING_BURST_PART = 10 }; /* readers within a tenth of the load time count as simultaneous */
+
 /* Returns true if a load that usually takes so long will end within `ms`, even if it is a little slower. */
 static inline bool fetching_fits(int64_t took_ms, int64_t ms)
 {

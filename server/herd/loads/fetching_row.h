@@ -1,7 +1,6 @@
 /* fetching_row.h - a row of the table of fetching.h. Four files share it, under the lock of its set:
  *
  *   fetching.c    counts the fetches, and decides which readers wait
- *   small_herds.c spares a few readers the wait
  *   stale_sets.c  decides which values are too old to be stored
  *   pools.c       guesses how applications use their connections */
 #ifndef CORRAL_FETCHING_ROW_H

@@ -1,7 +1,6 @@
 #include "server/herd/loads/reload.h"
 
 #include "server/herd/known_key.h"
-#include "server/herd/loads/small_herds.h"
 #include "server/herd/places.h"
 #include "server/herd/refresh.h"
 
@@ -24,8 +23,9 @@ bool reload_choose(struct exec *x, const struct key *key, const struct known *k,
         return false;
     if ((k->rule != NULL || v->spare > 0) && !reload_was_sent(x))
         recent_keys_note(&h->filled, key->hash, by->now);
-    return by->waiting > 0 && waiters_choose_last(h->waiters, key->hash, key->db,
-                                                  v->last_miss.ms + v->sample.took.ms / HERD_BURST_PART + 1);
+    return by->waiting > 0 &&
+           waiters_choose_last(h->waiters, key->hash, key->db,
+                               v->last_miss.ms + v->sample.took.ms / FETCHING_BURST_PART + 1);
 }
 
 bool reload_was_sent(const struct exec *x)

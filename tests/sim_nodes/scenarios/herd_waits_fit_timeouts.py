@@ -19,7 +19,7 @@ def play(s):
         sleep(0.04)
         resp("SET", key, "row")
     for key in "page:1", "plain:1":
-        readers = [s.client(1) for _ in range(16)]  # up to 12 readers need not wait without a rule (small_herds.h)
+        readers = [s.client(1) for _ in range(16)]  # up to 12 readers need not wait without a rule
         for reader in readers:
             reader.send(["GET", key])
             sleep(0.001)
