@@ -741,6 +741,9 @@ enum dispatch_status dispatch(struct worker *w, struct dispatch_input *in)
 {
     enum dispatch_status status;
 
+    /* CLIENT KILL may have its reply before this worker has closed the connection. */
+    if (__builtin_expect(atomic_load_explicit(&in->session->killed, memory_order_relaxed), 0))
+        return DISPATCH_CLOSE;
     if (__builtin_expect(in->session->push != NULL, 0) && !push_before_replies(w, in->session->push))
         return DISPATCH_CLOSE;
     status = dispatch_requests(w, in);
