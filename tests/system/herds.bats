@@ -456,6 +456,7 @@ learned_lease()
     is -1 cli TTL session:1
     # That value may not have been the one of the new miss, so this miss still counts.
     cli DEL page:1
+    cli GET page:1
     cli SET page:1 old
     is 0 cli EXISTS page:1
 }
