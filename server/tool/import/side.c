@@ -132,7 +132,7 @@ bool side_open(struct side *side)
         if (!open_one(side) || !read_info(side, &is_cluster))
             return false;
     }
-    if (side->is_corral)
+    if (side->is_corral && !side->is_write_only)
         check_right_to_dump(side);
     side_read_clock(side);
     masters_check(side);

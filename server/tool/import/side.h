@@ -31,7 +31,8 @@ struct side {
     bool has_port;    /* otherwise, node.port is that of Redis */
     int only_db;      /* -1: all databases */
     enum known_side which;
-    bool is_source; /* of an import, so it has to serve all its slots */
+    bool is_source;     /* of an import, so it has to serve all its slots */
+    bool is_write_only; /* no item is read from it */
     struct side_link *links;
     size_t links_len;
     struct side_link *link; /* the one that side_send() and side_receive() use */

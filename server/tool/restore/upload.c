@@ -57,6 +57,7 @@ void upload_connect(struct upload *u, const struct node *node)
 
     signal(SIGPIPE, SIG_IGN);
     u->side = (struct side){.name = "the node", .node = *node, .only_db = -1};
+    u->side.is_write_only = true;
     side_begin(&u->side);
     reply = side_ask(&u->side, 3, (const char *[]){"CONFIG", "GET", "keep"});
     if (reply != NULL && reply->elements == 2 && store_keep_ok(slice_of(reply->element[1]->str)))
