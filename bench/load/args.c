@@ -121,6 +121,7 @@ static _Noreturn void refuse_unknown(const struct option *names, const char *wor
 
     snprintf(name, sizeof name, "%.*s", (int)strcspn(word, "="), word);
     near = nearest_to(name + strspn(name, "-"));
+    near.distance += near.distance > 0; /* there are few options, so --policy may mean --policies */
     for (; names->name != NULL; names++)
         nearest_consider(&near, names->name);
     if (near.name != NULL)

@@ -47,7 +47,7 @@ static bool take_unicode(struct scan *s, char **to)
         c = 0x10000 + ((c & 0x3ff) << 10 | (low & 0x3ff));
         s->at += 6;
     }
-    *to += encoding_put(*to, (unsigned)c);
+    *to += encoding_put(*to, (c & 0xf800) == 0xd800 ? 0xfffd : (unsigned)c); /* half a pair is no character */
     return true;
 }
 

@@ -35,8 +35,9 @@ int64_t followed_read_age(struct slice word, int64_t min_ms)
     int64_t ms;
 
     snprintf(text, sizeof text, "%.*s", TEXT(word));
-    return strlen(text) == word.len && duration_read(text, true, &ms) && ms >= min_ms && ms <= AGE_MAX_MS ? ms
-                                                                                                          : 0;
+    if (strcspn(text, " ") != word.len || !duration_read(text, true, &ms)) /* spaces separate the words */
+        return 0;
+    return ms >= min_ms && ms <= AGE_MAX_MS ? ms : 0;
 }
 
 static bool read_prefixes(const char **text, const struct wish *wish, unsigned number, struct rules *r,
