@@ -37,7 +37,7 @@ def pause_cluster(w):
 
 def is_closed(client):
     try:
-        return client("PING") != "PONG"
+        return client("PING") not in ("PONG", ["pong", ""])
     except Gone:
         return True
 

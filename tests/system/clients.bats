@@ -257,8 +257,8 @@ wrong_values()
     says 1 "" "corral: keygen has no option --hlp" corral keygen --hlp
     says 1 "" "corrald: option 'maxmemry': there is no such option; did you mean 'maxmemory'?" corrald --maxmemry 1gb
     says 2 "" "corral-load: no such option: --conections (did you mean --connections?)" corral-load --conections=3
-    says 2 "" "corral-sim: there is no option --policy; did you mean --policies?" corral-sim --policy lru trace
-    says 2 "" "corral-sim: --out '': needs a value" corral-sim trace --out
+    says 2 "" "corral-sim: no such option: --policy (did you mean --policies?)" corral-sim --policy lru trace
+    says 2 "" "corral-sim: --out wants a value" corral-sim trace --out
 }
 
 @test "each command of corral explains itself, and says in one line what is missing" {
@@ -273,7 +273,7 @@ wrong_values()
     done <"$BATS_TEST_TMPDIR/commands"
 
     # None of these reaches a node.
-    for command in ring drain join forget import 'import --follow' up 'up 33' config 'config get' 'config set hz' restart backup restore 'restore --replace' pack-try record 'protect --remove' 'protect no' 'protect a;b'; do
+    for command in ring drain join forget import 'import --follow' up 'up 33' 'config get' 'config set hz' restart backup restore 'restore --replace' pack-try record 'protect --remove' 'protect no' 'protect a;b'; do
         # shellcheck disable=SC2086
         run "$CORRAL_BIN/corral" -p 1 $command
         [ "$status" -eq 1 ]

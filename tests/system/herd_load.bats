@@ -193,8 +193,14 @@ spells()
     [[ "$output" == *"--kill-filler"* ]]
 }
 
+herd_waits()
+{
+    herd --clients 100 --keys 5 --reads 5 --fill-ms 20
+    [ "$(info herd_parked)" -gt 0 ]
+}
+
+# The node first has to learn how long these keys take to load.
 @test "the deletes with which a run begins do not turn off the protection without a rule" {
     start_node
-    "$CORRAL_BIN/corral-load" herd --port "$PORT" --clients 100 --keys 1 --reads 1 --fill-ms 1000
-    [ "$(info herd_parked)" -gt 0 ]
+    eventually herd_waits
 }

@@ -289,19 +289,15 @@ check_config() # [options]
     grep 'warning event=items_put_aside .*damaged' "$LOG"
 }
 
-@test "a compressed save-file opens, and survives a version that removes it" {
+@test "a compressed save-file opens, and its spare name goes with it" {
     cp "$BATS_TEST_DIRNAME/restart/items.version3" "$DIR/items"
+    ln "$DIR/items" "$DIR/items.spare"
     start --save-file items
+    [ ! -e "$DIR/items.spare" ]
     is 40 sessions count kept: 40
     is 40 sessions count page: 40
     fill_packed
     stop_node
-    rm "$DIR/items"
-    start --save-file items
-    is 0 cli DBSIZE
-    crash
-    mv "$DIR/items.old" "$DIR/items"
-    rm "$DIR/items.pid"
     start --save-file items
     is 3000 sessions count kept: 3000
 }

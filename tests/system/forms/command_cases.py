@@ -52,6 +52,5 @@ VARYING = {"SPOP", "SRANDMEMBER", "HRANDFIELD", "ZRANDMEMBER", "RANDOMKEY", "SCA
 REFUSED = {
     **dict.fromkeys(["FLUSHALL", "FLUSHDB", "INVALIDATEGROUP", "INVALIDATE PREFIX"], "it may have to wait for a failover"),
     **dict.fromkeys(["AUTH", "HELLO 2", "CLIENT TRACKING"], "other nodes use the settings that the connection had at MULTI"),
-    "SCAN 0 TYPE": "SCAN runs as KEYS there, which has no such filter",
     "SWAPDB": "nodes cannot swap at the same moment, so it is refused in all forms",
 }

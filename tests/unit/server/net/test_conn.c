@@ -209,8 +209,8 @@ static void ask_for_many(int fd, const char *verb)
     say(fd, request);
 }
 
-/* The values are longer than a socket can hold. So the node reads the last ones from the store only when the
- * client has read the first ones. Messages that arrive in the meantime must not get between them. */
+/* The values are longer than a socket can hold. MGET reads them all at one moment, whereas memcached's get
+ * reads the last ones only when the client has the first ones. Messages must not get between them. */
 static void many_values_are_added_while_the_client_reads(void **state)
 {
     int resp = spawn_connect(node.port), memcache = spawn_connect(memcache_port);
@@ -233,7 +233,7 @@ static void many_values_are_added_while_the_client_reads(void **state)
     say(other, "SET z new\r\n");
     expect(other, "+OK\r\n");
     expect_long_values(resp, NAMES, "$1000\r\n");
-    expect(resp, "$3\r\nnew\r\n>2\r\n$10\r\ninvalidate\r\n*1\r\n$1\r\nz\r\n");
+    expect(resp, "$3\r\nold\r\n>2\r\n$10\r\ninvalidate\r\n*1\r\n$1\r\nz\r\n");
 
     ask_for_many(memcache, "get");
     expect_long_values(memcache, 1, "VALUE a 0 1000\r\n");

@@ -589,7 +589,7 @@ static void a_value_is_refused_if_its_group_was_dropped_since_the_miss(void **st
     by.dropped = 4; /* before both misses */
     assert_false(is_refused(3, 5));
     by.dropped = 5; /* between them */
-    assert_false(is_refused(1, 6));
+    assert_true(is_refused(1, 6));
     misses(1);
     by.drops = by.dropped = 6;
     assert_true(is_refused(2, 7));

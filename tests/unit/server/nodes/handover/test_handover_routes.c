@@ -35,6 +35,7 @@ static int tear_down(void **state)
 {
     (void)state;
     routes_unpin(&routes);
+    server.routes = NULL;
     notes_free(&server.notes);
     joint_keys_free(&server.joint_keys);
     handover_free(&server);
@@ -59,7 +60,7 @@ static void publish(uint16_t holder, uint16_t source)
     next->source[0] = source;
     handover_before(&server, routes, next);
     routes_unpin(&routes);
-    routes = next;
+    server.routes = routes = next;
     view_unpin(&view);
 }
 
