@@ -475,6 +475,7 @@ void protect_missed_quietly(struct exec *x, const struct key *key)
         return;
     struct fetching_by by = known_fetch(x, key, NULL, &k);
 
+    by.is_optional = true;
     fetching_missed_quietly(x->server->herd->fetching, &by);
     remember(x, key);
 }

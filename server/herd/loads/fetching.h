@@ -81,6 +81,7 @@ struct fetching_by {
     instant now;
     bool pooled; /* values of this kind often come over another connection than their miss */
     enum own_lock lock;
+    bool is_optional;      /* the miss is that of a field, which may never get a value */
     bool is_value;         /* the request stores a value. Only then are the next fields set */
     bool tagged;           /* it has tags */
     bool replaces;         /* the key has a different one */

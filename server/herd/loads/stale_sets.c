@@ -36,7 +36,8 @@ void stale_missed(struct row *r, const struct fetching_by *by)
         g->addresses = (struct address_loads){0};
     }
     fence_missed(&g->fence, by->now);
-    fence_missed(&g->likely, by->now);
+    if (!by->is_optional)
+        fence_missed(&g->likely, by->now);
     addresses_missed(&g->addresses, by->address);
     g->mixed = g->fence.old > 0;
 }

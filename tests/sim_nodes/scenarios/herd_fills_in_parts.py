@@ -189,6 +189,18 @@ def single_fields(s, k):
     assert s.ask(1, "HLEN", key) == 3
 
 
+def optional_field(s, k):
+    """Reads of a field that never exists look like loads. They must not keep the hash out of the cache after a delete."""
+    client, key = s.client(1), new_key(s, k)
+    s.ask(1, "HSET", key, "name", "tea", "price", 4)
+    for _ in range(30):
+        assert client("HMGET", key, "name", "discount") == ["tea", None]
+    s.ask(2, "DEL", key)
+    assert client("HMGET", key, "name", "discount") == [None, None]
+    client("HSET", key, "name", "tea", "price", 5)
+    assert client("HGET", key, "price") == "5" and 0 < client("TTL", key) <= LEASE_MAX
+
+
 def replaces_in_one_transaction(s, k):
     clients, key = [s.client(1), s.client(2)], new_key(s, k)
     for client in clients:
@@ -222,7 +234,7 @@ def play(s):
                                                             FILLS, [False, True]):
             whole_or_nothing(s, k, kind, form, fill, is_stale, 1)
         for story in (others_stay, slow_rest, same_first_field, fields_in_another_order, keys_of_two_nodes, single_fields,
-                      replaces_in_one_transaction, slow_pool, moves_to_joint_node, deleted_by_other_means):
+                      optional_field, replaces_in_one_transaction, slow_pool, moves_to_joint_node, deleted_by_other_means):
             story(s, k)
         for form, writes, gap in [("plain", FIELD_BY_FIELD, 0.06), ("plain", FIELD_BY_FIELD[:1], 0), ("MULTI", FIELD_BY_FIELD, 0),
                                   ("plain", FILLS[0][1][:2], 0.005), ("plain", FILLS[0][1][:1], 0)]:
