@@ -223,12 +223,15 @@ static void say(struct rights_error *err, enum rule_error why, struct slice rule
 }
 
 /* A selector in parentheses may consist of several words. Returns how many words belong to the next rule, or
- * 0 if its parenthesis is not closed. */
-static size_t count_words(const struct slice *words, size_t len)
+ * 0 if its parenthesis is not closed. If describe() has written the words, a pattern inside a selector may
+ * end with a parenthesis, too, but only selectors follow a selector. */
+static size_t count_words(const struct slice *words, size_t len, bool is_described)
 {
     if (words[0].len == 0 || words[0].data[0] != '(')
         return 1;
     for (size_t i = 0; i < len; i++) {
+        if (is_described && i + 1 < len && words[i + 1].data[0] != '(')
+            continue;
         if (words[i].len > 0 && words[i].data[words[i].len - 1] == ')')
             return i + 1;
     }
@@ -258,14 +261,15 @@ static char *join(const struct slice *words, size_t count, size_t *len)
 }
 
 static bool apply_words(struct rights *r, const struct catalogue *catalogue, bool all_channels,
-                        const struct slice *words, size_t words_len, struct rights_error *err)
+                        const struct slice *words, size_t words_len, bool is_described,
+                        struct rights_error *err)
 {
     for (size_t at = 0, count; at < words_len; at += count) {
         enum rule_error why = RULE_NO_MEMORY;
         size_t len = 0;
         char *rule;
 
-        if ((count = count_words(words + at, words_len - at)) == 0) {
+        if ((count = count_words(words + at, words_len - at, is_described)) == 0) {
             say(err, RULE_SYNTAX, words[at], true);
             return false;
         }
@@ -295,7 +299,7 @@ static bool apply_text(struct rights *r, const struct catalogue *catalogue, cons
         words[len] = (struct slice){(const uint8_t *)at, strcspn(at, " ")};
         at += words[len++].len;
     }
-    good = apply_words(r, catalogue, false, words, len, err);
+    good = apply_words(r, catalogue, false, words, len, true, err);
     free(words);
     return good;
 }
@@ -336,7 +340,7 @@ struct rights *rights_new(const struct catalogue *catalogue, const char *before,
     r->selectors_len = 1;
     selector_init(&r->selectors[0], all_channels);
     if ((before != NULL && !apply_text(r, catalogue, before, err)) ||
-        !apply_words(r, catalogue, all_channels, words, words_len, err))
+        !apply_words(r, catalogue, all_channels, words, words_len, false, err))
         goto fail;
     if ((r->text = describe(r)) == NULL)
         goto fail;

@@ -189,6 +189,56 @@ restart()
     eventually grep -q 'event=rules_agree option=ACL' "${LOGS[0]}"
 }
 
+@test "a user that ACL LOAD has added goes when nodes without state restart without it" {
+    local file=$BATS_TEST_TMPDIR/users i
+
+    : >"$file"
+    start_cluster 2 --aclfile "$file"
+    echo 'user guest on >two ~* +@all' >"$file"
+    is OK at 0 ACL LOAD
+    accepts guest two 0 1
+    : >"$file"
+    for i in 0 1; do
+        stop_node "${PIDS[i]}"
+        rm "$BATS_TEST_TMPDIR/state.$i.settings"
+        start_member "$i" --aclfile "$file"
+        eventually together 2
+        is OK at "$i" SET caught up
+        not accepts guest two "$i"
+    done
+}
+
+@test "neither a reset of requirepass nor an edit of other rights removes the login" {
+    local conf=$BATS_TEST_TMPDIR/conf
+
+    export STATE_DIRECTORY=$BATS_TEST_TMPDIR REDISCLI_AUTH=first-word
+    echo 'user default on >first-word ~* &* +@all' >"$conf"
+    NODE_FILE=("$conf")
+    start_node
+    PORTS=("$PORT")
+    is OK cli CONFIG SET requirepass second-word
+    CORRAL_PASSWORD=second-word corral config reset requirepass
+    accepts default first-word 0
+    not accepts default second-word 0
+
+    stop_node "$PID"
+    unset REDISCLI_AUTH
+    echo 'user default on nopass ~* &* +@all' >"$conf"
+    start_node
+    is OK cli CONFIG SET requirepass third-word
+    stop_node "$PID"
+    echo 'user default on nopass ~* &* +@all -flushall' >"$conf"
+    REDISCLI_AUTH=third-word start_node
+    accepts default third-word 0
+    not accepts default any-word 0
+}
+
+@test "a selector whose pattern ends with a parenthesis reaches all nodes" {
+    start_cluster 2
+    is OK at 0 ACL SETUSER app on '>pw' '(+get ~a(1))' '(+set ~b)'
+    is "$(at 0 ACL GETUSER app)" at 1 ACL GETUSER app
+}
+
 @test "a file that cannot be written blocks no change" {
     mkdir "$BATS_TEST_TMPDIR/state.1.settings"
     start_cluster 2

@@ -343,7 +343,7 @@ void settings_note_option(struct exec *x, const char *name)
 }
 
 static void note_user(struct server *server, struct setting *s, bool is_shared, const struct slice *rules,
-                      size_t rules_len)
+                      size_t rules_len, unsigned flags)
 {
     if (s->own_change <= server->settings->confirmed) {
         out_free(&s->rules);
@@ -354,7 +354,7 @@ static void note_user(struct server *server, struct setting *s, bool is_shared, 
         out_append(&s->rules, rules[i].data, rules[i].len);
         out_append(&s->rules, "", 1);
     }
-    setting_note(server, s, is_shared, 0);
+    setting_note(server, s, is_shared, flags);
 }
 
 void settings_note_user(struct exec *x, struct slice name, const struct slice *rules, size_t rules_len)
@@ -367,7 +367,7 @@ void settings_note_user(struct exec *x, struct slice name, const struct slice *r
         x->out->failed = true;
         return;
     }
-    note_user(x->server, s, settings_are_shared_by(x), rules, rules_len);
+    note_user(x->server, s, settings_are_shared_by(x), rules, rules_len, 0);
     settings_await(x, settings_are_shared_by(x));
 }
 
@@ -379,6 +379,17 @@ void settings_publish(struct exec *x)
 }
 
 /* ---- the configured values change ---- */
+
+void settings_keep_login(struct server *server)
+{
+    const struct setting *option = setting_find(server->settings, slice_of("requirepass"));
+    struct setting *user = setting_find(server->settings, slice_of(DEFAULT_USER_SETTING));
+
+    if (option != NULL && option->value[0] != '\0' && strcmp(option->value, option->configured) != 0 &&
+        user->change.scope == SCOPE_NONE && users_find(server->users, user_name(user))->rights->no_password &&
+        users_set_password(server->users, slice_of(option->value)))
+        setting_note(server, user, false, 0);
+}
 
 struct users *settings_parse_users(struct server *server, const char *lines, const char *between)
 {
@@ -473,7 +484,7 @@ void settings_note_loaded(struct server *server, struct exec *x)
     (void)add_users(server, server->users);
     for (struct setting *s = server->settings->table; s != NULL; s = s->hh.next) {
         if (setting_is_user(s->name) && (follow_value(server, s) || x != NULL))
-            note_user(server, s, is_shared, NULL, 0);
+            note_user(server, s, is_shared, NULL, 0, CHANGE_LOADED);
     }
     configure_users(server, lines);
     free(lines);

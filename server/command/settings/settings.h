@@ -12,11 +12,13 @@
  *    user wins, the node repeats its own on top of that one.
  * 3. An edited configuration wins. So a change lists digests of the configured values that it has replaced.
  *    A node takes a change from before its own start only if its configured value is among them, or if an
- *    earlier change for the cluster has already replaced it.
+ *    earlier change for the cluster has already replaced it. A user that ACL LOAD has added may have been
+ *    removed from the files since. So a node whose file lacks it takes it only from another such node.
  * 4. A node without keep, herd-protect or max-age takes any change of them, because it would lose keys or
  *    serve old values otherwise.
  * 5. Users and the options marked SAVED survive restarts, and so do those that CONFIG REWRITE has written at
  *    any node. Other changes for the cluster last as long as one of its nodes runs.
+ * 6. An edit of the user `default` removes no password that was set with requirepass, unless it has another.
  *
  * The caller holds server->options_lock, unless a function says otherwise. To change users, it must also run
  * alone (base/gate.h). */

@@ -2,6 +2,7 @@
  * the configured ones. */
 #include <stdlib.h>
 
+#include "server/access/users.h"
 #include "server/base/check.h"
 #include "server/command/handlers.h"
 #include "server/command/settings/settings_inside.h"
@@ -100,6 +101,29 @@ static const char *reset(struct exec *x, struct slice name, bool is_shared)
     return NULL;
 }
 
+/* Gives the user `default` its configured passwords, which a `user` line may name instead of requirepass. */
+static const char *reset_passwords(struct exec *x)
+{
+    LOCKED(&x->server->options_lock);
+    const char *rights = setting_find(x->server->settings, slice_of(DEFAULT_USER_SETTING))->configured;
+    struct slice *rules = calloc(strlen(rights) / 2 + 1, sizeof *rules), name = slice_of("default");
+    size_t len = 1;
+    char err[16];
+    bool is_done;
+
+    if (rules == NULL)
+        return "out of memory";
+    rules[0] = slice_of("resetpass");
+    for (struct slice word; (word = list_word(&rights)).len > 0;) {
+        if (word.data[0] == '#' || slice_is(word, "nopass"))
+            rules[len++] = word;
+    }
+    if ((is_done = users_change(x->server->users, name, rules, len, err, sizeof err)))
+        settings_note_user(x, name, rules, len);
+    free(rules);
+    return is_done ? NULL : "out of memory";
+}
+
 /* These options take effect together with files, which only CONFIG SET reads. */
 static bool needs_config_set(const char *option)
 {
@@ -127,9 +151,9 @@ static void config_reset(struct exec *x, struct slice word)
         return;
     began = users_begin(x);
     why = reset(x, is_user ? word : slice_of(option), is_shared);
-    users_end(x, began);
     if (why == NULL && !is_user && strcmp(option, "requirepass") == 0)
-        users_take_password(x);
+        why = reset_passwords(x);
+    users_end(x, began);
     if (why != NULL) {
         reply_error(x, "ERR %s", why);
         return;

@@ -143,13 +143,17 @@ static bool is_rule_about_keys(const char *name)
 }
 
 /* Rules 3 and 4. */
-static bool replaces_configured(const struct server *server, const struct setting *s, const struct change *c)
+static bool replaces_configured(const struct server *server, const struct setting *s,
+                                const struct change_record *r)
 {
+    const struct change *c = &r->change;
     uint64_t digest = setting_digest(s->configured);
     bool does = (c->flags & CHANGE_RESETS) || (c->made.ms != 0 && !is_before(c->made, server->up_since)) ||
                 (s->change.scope == SCOPE_CLUSTER && !(s->change.flags & CHANGE_RESETS)) ||
                 (s->configured[0] == '\0' && is_rule_about_keys(s->name));
 
+    if ((c->flags & CHANGE_LOADED) && s->configured[0] == '\0' && r->value.len > 0)
+        return does || r->configured == digest;
     for (unsigned i = 0; i < c->replaced_len; i++)
         does |= c->replaced[i] == digest;
     return does;
@@ -292,7 +296,7 @@ static void merge(struct server *server, const struct change_record *r, const st
     if ((s = setting_of(server, r->name)) == NULL || (!is_user && !options_is_shared(s->name)))
         return;
     if (is_later(&r->change, &s->change)) {
-        if (!replaces_configured(server, s, &r->change))
+        if (!replaces_configured(server, s, r))
             return;
         take_change(server, s, r, is_last_try);
     } else if (!is_later(&s->change, &r->change) && s->change.scope == SCOPE_CLUSTER) {
@@ -321,8 +325,10 @@ static struct preview preview(struct server *server, struct slice left)
         const struct change *own = s != NULL ? &s->change : &none;
         bool is_news = is_later(&r.change, own);
 
-        if (!slice_begins_with(r.name, slice_of(USER_PREFIX)) ||
-            (s != NULL && is_news && !replaces_configured(server, s, &r.change)))
+        if (s != NULL && is_news && !replaces_configured(server, s, &r))
+            continue;
+        p.changes_users |= is_news && slice_equals(r.name, slice_of("requirepass")); /* rule 6 */
+        if (!slice_begins_with(r.name, slice_of(USER_PREFIX)))
             continue;
         p.changes_users |= is_news;
         p.concerns_aclfile |= (r.change.flags & CHANGE_IN_FILE) &&
@@ -348,6 +354,8 @@ static void merge_all(struct server *server, struct slice message, bool may_chan
                 merge(server, &r, aclfile, try == 2);
         }
     }
+    if (may_change_users)
+        settings_keep_login(server);
     users_free(&aclfile);
     settings_save(server);
 }

@@ -216,6 +216,7 @@ static const char *restore_all(struct server *server, struct settings_file *f, s
         while (change_record_cut(&left, &r))
             restore(server, &r, try == 2);
     }
+    settings_keep_login(server);
     users_changed(server);
     return NULL;
 }

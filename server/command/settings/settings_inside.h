@@ -5,7 +5,8 @@
 #include "server/base/table.h"
 #include "server/command/settings/settings.h"
 
-#define USER_PREFIX "user:"
+#define USER_PREFIX          "user:"
+#define DEFAULT_USER_SETTING USER_PREFIX "default"
 
 enum { REPLACED_MAX = 8 };
 
@@ -13,6 +14,7 @@ enum { REPLACED_MAX = 8 };
 enum change_flags {
     CHANGE_RESETS = 1,  /* each node returns to its own configured value */
     CHANGE_IN_FILE = 2, /* some node has this value in its configuration file or aclfile */
+    CHANGE_LOADED = 4,  /* it came from an aclfile, and not from a command */
 };
 
 struct change {
@@ -89,6 +91,8 @@ bool change_add_replaced(struct change *change, uint64_t digest);
 /* Returns the users that a start with these `user` lines would have, or NULL. The caller frees them. */
 struct users *settings_parse_users(struct server *server, const char *lines, const char *between);
 void setting_configure_user(struct settings *all, struct setting *s, const struct users *configured);
+/* Rule 6. The caller must run alone. */
+void settings_keep_login(struct server *server);
 /* Forgets the oldest deleted users if there are too many. */
 void settings_forget_deleted(struct settings *all);
 
