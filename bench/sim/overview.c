@@ -24,10 +24,10 @@ static unsigned table_size(const struct sim_report *r)
     return best;
 }
 
-/* If all policies miss every read, none is the winner. */
+/* If the table shows 100.0% for all policies, none is the winner. */
 static bool wins(const struct sim_report *r, unsigned policy, unsigned size)
 {
-    return is_best(r, policy, size, MISSES) && cell_at(r, policy, size)->ratio[MISSES] < 1;
+    return is_best(r, policy, size, MISSES) && cell_at(r, policy, size)->ratio[MISSES] < .9995;
 }
 
 static void write_caption(FILE *f, const struct overview *o)
