@@ -37,6 +37,7 @@
 #include "server/request/parse.h"
 #include "server/request/trace.h"
 #include "server/script/script.h"
+#include "server/script/undo.h"
 #include "server/nodes/standby/standby.h"
 #include "server/nodes/handover/move.h"
 #include "server/request/unanswered.h"
@@ -339,9 +340,12 @@ const struct hooks hooks = {
     .keys_are_still_here = joint_still_here,
     .has_become_late = inbound_has_become_late,
     .fetches_key = joint_fetches,
-    .connect = joint_connect,
     .tell_mark = expected_tell,
     .is_as_expected = expected_holds,
+    .script_keeps_to_keys = script_keeps_to_keys,
+    .begin_undo = undo_begin,
+    .save_for_undo = undo_save_queued,
+    .end_undo = undo_end,
     .may_be_served = joint_serves,
     .before_routes = before_routes,
     .after_routes = after_routes,

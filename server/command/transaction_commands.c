@@ -130,31 +130,78 @@ static void answer_queued(struct exec *x, struct queued *q, struct progress *p)
         out_cut(x->out, mark, pins);
 }
 
-/* If the client has turned replies off, it does not get the beginning of the array either. */
-static void run_queue(struct exec *x, struct queued *first, uint32_t len, bool refused)
+/* Frees the requests from *first on, up to but not including `end`. */
+static void free_until(struct queued **first, const struct queued *end)
+{
+    while (*first != end) {
+        struct queued *q = *first;
+
+        *first = q->next;
+        transaction_free_queued(&q);
+    }
+}
+
+/* Returns false if a script has let the transaction wait. Its writes are undone then, and no request is
+ * freed. If the client has turned replies off, it does not get the beginning of the array either. */
+static bool run_queue(struct exec *x, struct queued *first, uint32_t len, bool refused)
 {
     struct progress progress = {.refused = refused, .reply_at = x->out->len + x->out->pinned_bytes};
-    struct queued *next;
+    struct undo **undo = &x->session->transaction->undo;
 
     if (x->session->replies != REPLY_OFF)
         reply_array(x, len);
     own_writes_begin(x->local);
-    for (struct queued *q = first; q != NULL; q = next) {
+    for (struct queued *q = first, *next; q != NULL && x->session->parked == PARK_NOT; q = next) {
         next = q->next;
+        if (*undo != NULL)
+            hooks.save_for_undo(x, undo, q->command, &q->request);
         answer_queued(x, q, &progress);
-        transaction_free_queued(&q);
+        if (*undo == NULL)
+            free_until(&first, next);
     }
+    if (*undo != NULL)
+        hooks.end_undo(x, undo);
     own_writes_end(x->local);
-    counter_add(x->counters, commands_processed, len);
     x->backing = NULL;
     session_doing(x->session, "exec");
+    if (x->session->parked != PARK_NOT)
+        return false;
+    free_until(&first, NULL);
+    return true;
+}
+
+static bool is_script(const struct queued *q)
+{
+    return command_is_script(q->command);
+}
+
+static void execute(struct exec *x, struct transaction *t, bool admitted)
+{
+    size_t mark = out_mark(x->out), pins = x->out->pins_len;
+    struct transaction before = {
+        .first = t->first, .last = t->last, .len = t->len, .bytes = t->bytes, .blobs = t->blobs};
+
+    if (before.len > BRIEF_LEN)
+        group_io_send(x->worker->group_io);
+    if (x->worker->links != NULL && x->gathered == NULL && transaction_has(t, is_script))
+        t->undo = hooks.begin_undo(x);
+    if (t->undo == NULL) /* its writes are faster without watched keys */
+        transaction_unwatch(x->server, x->session);
+    /* if other nodes have executed their shares, the client needs their replies in any case */
+    if (run_queue(x, transaction_take(x->session), before.len, !admitted)) {
+        counter_add(x->counters, transactions_executed, 1);
+        counter_add(x->counters, commands_processed, before.len);
+        transaction_unwatch(x->server, x->session);
+        return;
+    }
+    out_cut(x->out, mark, pins);
+    transaction_put_back(x->session, &before);
 }
 
 void cmd_exec(struct exec *x, struct request *rq)
 {
     struct transaction *t = x->session->transaction;
     bool admitted;
-    uint32_t len;
 
     (void)rq;
     if (!in_multi(x)) {
@@ -172,12 +219,6 @@ void cmd_exec(struct exec *x, struct request *rq)
         reply_error(x, "EXECABORT Transaction discarded because of: %s", no_room_error(x));
         transaction_end(x->server, x->session);
     } else {
-        counter_add(x->counters, transactions_executed, 1);
-        len = t->len;
-        if (len > BRIEF_LEN)
-            group_io_send(x->worker->group_io);
-        transaction_unwatch(x->server, x->session);
-        /* if other nodes have executed their shares, the client needs their replies in any case */
-        run_queue(x, transaction_take(x->session), len, !admitted);
+        execute(x, t, admitted);
     }
 }

@@ -17,6 +17,7 @@ struct protection;
 struct routes;
 struct scan_words;
 struct transaction;
+struct undo;
 struct server;
 struct worker;
 
@@ -89,13 +90,6 @@ enum fence_task {
     FENCE_AT_ONCE,     /* call cluster_raise_epochs() */
     FENCE_IS_DEFERRED, /* begin no transfers */
     FENCE_BY_TRANSFER  /* the same, and call cluster_transfer_to_self() */
-};
-
-enum joint_bring {
-    JOINT_BROUGHT,      /* the keys are here now */
-    JOINT_STARTS_AGAIN, /* the request is parked, and the script starts again at the joint node */
-    JOINT_FAILED,       /* the node that has the keys does not answer */
-    JOINT_REFUSED       /* only keys of this node can be used */
 };
 
 enum cluster_scan_result {
@@ -208,13 +202,19 @@ struct hooks {
     void (*joint_recheck)(struct exec *x, struct slice name);
     bool (*keys_are_still_here)(struct exec *x);
     bool (*has_become_late)(struct exec *x);
-    enum joint_bring (*connect)(struct exec *x, bool restarts);
     bool (*fetches_key)(struct exec *x, struct slice name);
     /* Replies to a WATCH that another node has sent. */
     void (*tell_mark)(struct exec *x, struct slice name);
     /* Returns true if no key that the client watches at other nodes has changed. */
     bool (*is_as_expected)(struct exec *x, const struct transaction *t);
     bool (*may_be_served)(struct exec *x, const struct command *command, const struct request *rq);
+
+    /* ---- command/, request/: scripts; script/script.h and script/undo.h ---- */
+    bool (*script_keeps_to_keys)(struct exec *x, const struct command *command, const struct request *rq);
+    struct undo *(*begin_undo)(struct exec *x);
+    void (*save_for_undo)(struct exec *x, struct undo **undo, const struct command *command,
+                          const struct request *rq);
+    void (*end_undo)(struct exec *x, struct undo **undo);
 
     /* ---- handover/, control/: copies for the case that a node dies; standby/standby.h ---- */
     /* Returns true if the option standby names this key, which is not kept. */

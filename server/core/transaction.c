@@ -139,6 +139,20 @@ struct queued *transaction_take(struct session *s)
     return first;
 }
 
+void transaction_put_back(struct session *s, const struct transaction *before)
+{
+    struct transaction *t = s->transaction;
+
+    s->modes |= SESSION_MULTI;
+    s->db = before->first->db;
+    t->first = before->first;
+    t->last = before->last;
+    t->len = before->len;
+    t->bytes = before->bytes;
+    t->blobs = before->blobs;
+    show(s);
+}
+
 void transaction_free_queued(struct queued **queued)
 {
     blob_unpin(&(*queued)->backing);

@@ -11,6 +11,7 @@
 
 struct command;
 struct script;
+struct undo;
 
 struct queued {
     struct queued *next;
@@ -48,6 +49,7 @@ struct transaction {
     struct watch_list watched;
     struct expected *expected;
     uint32_t expected_len;
+    struct undo *undo; /* while EXEC runs, and can still start again; script/undo.h */
     /* For remote/snapshot/snapshot.h: */
     bool needs_joint_node; /* the snapshot has failed */
     bool is_share;         /* of another node's snapshot */
@@ -96,6 +98,8 @@ void transaction_mark_aborted(struct session *session);
 void transaction_refuse_arity(struct exec *x, const struct command *command);
 /* Ends MULTI and returns the queued requests, which the caller must free. */
 struct queued *transaction_take(struct session *session);
+/* Reverses transaction_take(). `before` is a copy of the transaction that was made just before it. */
+void transaction_put_back(struct session *session, const struct transaction *before);
 void transaction_free_queued(struct queued **queued);
 /* For DISCARD and RESET: frees the queued requests, and forgets the watched keys. */
 void transaction_end(struct server *server, struct session *session);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/base/check.h"
 #include "server/core/changes.h"
 #include "server/core/state.h"
 #include "server/options/event_classes.h"
@@ -71,6 +72,17 @@ static bool publish(struct server *server, const char *kind, int db, struct slic
     return event_interest_look(server, (struct slice){channel, (size_t)head + name.len}, payload);
 }
 
+/* In the buffer of events_hold(), the key follows. */
+struct held_event {
+    const char *name;
+    size_t key_len;
+    int class;
+    uint8_t db;
+};
+
+/* The store's observer does not get the exec of the thread for every change. */
+static _Thread_local struct out *held_events;
+
 /* Publishes one event, under the name of the key and under that of the event. */
 static void tell(struct server *server, uint8_t db, struct slice key, int class, const char *event)
 {
@@ -82,12 +94,37 @@ static void tell(struct server *server, uint8_t db, struct slice key, int class,
     event_interest_note_event(server);
     if (pubsub_clients(server->pubsub) == 0 && !event_interest_some(server))
         return;
+    if (held_events != NULL) {
+        out_append(held_events, &(struct held_event){event, key.len, class, db}, sizeof(struct held_event));
+        out_append(held_events, key.data, key.len);
+        return;
+    }
     if (classes & EVENTS_BY_KEY)
         is_sent = publish(server, "keyspace", client_db(server, db), key, slice_of(event));
     if (classes & EVENTS_BY_NAME)
         is_sent |= publish(server, "keyevent", client_db(server, db), slice_of(event), key);
     if (is_sent)
         receipts_note_key(post_me(), key);
+}
+
+void events_hold(struct out *held)
+{
+    CHECK(held_events == NULL);
+    held_events = held;
+}
+
+void events_release(struct server *server, bool is_undone)
+{
+    struct out *held = held_events;
+    struct held_event e;
+
+    held_events = NULL;
+    for (size_t at = 0; at < out_pending(held); at += sizeof e + e.key_len) {
+        memcpy(&e, held->data + at, sizeof e);
+        if (!is_undone || (e.class & (EVENTS_EXPIRED | EVENTS_EVICTED)))
+            tell(server, e.db, (struct slice){held->data + at + sizeof e, e.key_len}, e.class, e.name);
+    }
+    out_free(held);
 }
 
 /* ---- names of events ---- */

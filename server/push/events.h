@@ -26,4 +26,9 @@ void events_dropped(struct exec *x, bool is_tag, struct slice group);
  * does not exist. */
 void events_missed(struct exec *x, const struct command *command, const struct request *rq);
 
+/* Collects the events of the calling thread in this empty buffer, instead of publishing them. */
+void events_hold(struct out *held);
+/* Publishes them, and frees the buffer. If the writes were undone, only expiry and eviction have happened. */
+void events_release(struct server *server, bool is_undone);
+
 #endif

@@ -6,6 +6,7 @@
 #include "server/base/gate.h"
 #include "server/command/memcache/memcache.h"
 #include "server/command/users/permit.h"
+#include "server/core/hooks.h"
 #include "server/herd/protect.h"
 #include "server/net/overload.h"
 #include "server/nodes/remote/ask/key_places.h"
@@ -322,8 +323,7 @@ static bool defer(struct round *r, const struct target *t, const struct entry *e
 
 /* Returns the key of a request that has one, and may be handled before its turn. Otherwise, it has no data.
  */
-static inline struct key examine(const struct exec *x, const struct entry *e, struct kind *kind,
-                                 uint8_t *room)
+static inline struct key examine(struct exec *x, const struct entry *e, struct kind *kind, uint8_t *room)
 {
     const struct command *c = e->command;
     struct key key;
@@ -336,6 +336,8 @@ static inline struct key examine(const struct exec *x, const struct entry *e, st
         ((c->flags & CMD_MOVABLE_KEYS) && plan_needs_joint_node(x, c, &e->request)))
         return (struct key){0};
     key = entry_key(x, e, room);
+    if (key.data != NULL && command_is_script(c) && !hooks.script_keeps_to_keys(x, c, &e->request))
+        return (struct key){0};
     is_first_key = key.data == e->key.data && key.db == e->key.db && key.data != NULL;
     kind->flags = command_flags(c, &e->request);
     kind->blocks = (kind->flags & CMD_BLOCKING) && c->writes != WRITES_TIME;
@@ -392,7 +394,7 @@ static enum take_result take_remote(struct round *r, const struct entry *e, cons
     return send(r, t, e, key, kind, &read, before) ? TAKEN : ENDS_ROUND;
 }
 
-/* These two return true if rule 7 ends the round before the request. */
+/* Returns true if rule 7 ends the round before the request. */
 static bool may_release_lock(const struct round *r, const struct command *c, uint32_t flags, uint64_t hash)
 {
     const struct step *last;
@@ -403,17 +405,6 @@ static bool may_release_lock(const struct round *r, const struct command *c, uin
     return last == NULL || !(last->is_open_write || last->is_pushed_to);
 }
 
-/* If the request is a script itself, this notes its tag instead. */
-static bool has_tag_of_script(struct round *r, struct entry *e, const struct key *key)
-{
-    uint64_t bit = slot_tag_of(key_slice(key)).len > 0 ? UINT64_C(1) << entry_key_slot(e, key) % 64 : 0;
-
-    if (!command_is_script(e->command))
-        return r->script_slots & bit;
-    r->script_slots |= bit;
-    return false;
-}
-
 static enum take_result take_one_key(struct round *r, struct entry *e, const struct key *key,
                                      const struct kind *kind)
 {
@@ -421,7 +412,7 @@ static enum take_result take_one_key(struct round *r, struct entry *e, const str
     const struct forward *before = NULL;
 
     r->has_script |= command_is_script(e->command);
-    if (node == ROUTE_NOBODY || (r->has_script && (r->has_several || has_tag_of_script(r, e, key))) ||
+    if (node == ROUTE_NOBODY || (r->has_script && r->has_several) ||
         (r->several_write && may_release_lock(r, e->command, kind->flags, key->hash)))
         return ENDS_ROUND;
     if (node != ROUTE_HERE)

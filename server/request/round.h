@@ -9,8 +9,8 @@
  * 1. A round takes requests with one key; MGET, DEL and their relatives, of which each node gets one part;
  *    and plain transactions whose keys one node has (round_several.c). The first other request ends the
  *    round, because it could change the meaning of those behind it. So does a request that may wait for an
- *    element, and one that the user has no right to. A script may push, or use keys that it does not
- *    declare, so it never shares a round with transactions or requests with several keys.
+ *    element, one that the user has no right to, and a script that may use keys which it does not
+ *    declare. Other scripts may push, so they share no round with transactions or requests with several keys.
  * 2. Requests for the same key keep their order, although the other node may not execute one of them at once,
  *    for example because the key is just moving. That node then leaves out the later ones, too
  *    (inbound/round_order.h), and they are sent again at the turn of the first one (round_turn.c). If the key
@@ -32,9 +32,7 @@
  *    BATCH of a round. It keeps their order within a bundle, and among those that are sent by themselves
  *    (inbound/pipeline_order.h).
  * 7. A write of one key may release a lock, so it ends a round in which a transaction or a request with
- *    several keys writes. Pushes (rule 4), trims, and further writes of the round's keys do not. A plain
- *    request with the hash tag of an earlier script ends the round, too, because the script may use its key
- *    without declaring it. */
+ *    several keys writes. Pushes (rule 4), trims, and further writes of the round's keys do not. */
 #ifndef CORRAL_ROUND_H
 #define CORRAL_ROUND_H
 

@@ -46,8 +46,7 @@ struct round {
     bool has_left_write;  /* for its turn at this node */
     /* See rule 1: it has a script; it has a transaction or a request with several keys. */
     bool has_script, has_several;
-    bool several_write;    /* see rule 7: one of the latter writes */
-    uint64_t script_slots; /* a bit for the slot of each script with a hash tag, by its last bits */
+    bool several_write; /* see rule 7: one of the latter writes */
     unsigned targets_len;
     /* round_init() does not clear these: */
     struct target targets[ROUND_NODES];

@@ -46,6 +46,10 @@ struct script *interpreter_load(struct exec *x, struct slice text, bool loaded);
  * got the error. */
 struct library *interpreter_library(struct exec *x, struct slice code, char *why, size_t room);
 
+/* Returns true if the script or function is known to use only the keys that it declares (lua/key_proof.h).
+ * Implements hooks.script_keeps_to_keys. */
+bool script_keeps_to_keys(struct exec *x, const struct command *command, const struct request *rq);
+
 /* Visits the keys that a script or function deletes before it looks at the store. Changes nothing. */
 void script_deletes(const struct exec *x, const struct command *command, const struct request *rq,
                     void (*visit)(void *arg, struct slice name), void *arg);

@@ -17,6 +17,7 @@ LATE = 10    # seconds for which a failed write may still take effect
 TOUCH = "for _, key in ipairs(KEYS) do redis.call('PERSIST', key) end"
 FORMS = [lambda words: [words]] * 3 + [
     lambda words: [["EVAL", "return {redis.call(unpack(ARGV))}", 0, *words]],
+    lambda words: [["EVAL", "redis.call('DEL', KEYS[1]) return {redis.call(unpack(ARGV))}", 1, "unlisted", *words]],
     lambda words: [["MULTI"], words, ["EXEC"]]]
 
 

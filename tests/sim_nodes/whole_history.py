@@ -15,8 +15,8 @@ TOGETHER, STUCK = 0.1, 0.3  # seconds between the begins of two scripts that wai
 
 def may_break_off(stopped, writes, times):
     """`stopped` has the scripts that did not get an undeclared key, by their numbers. Returns the numbers of those that had
-    a reason. A script that has written cannot start again, and its node gives no key away while it runs. So it fails if the
-    key does not arrive: in one of the `times`, or if its first run at a node waits for a script that waits for this node."""
+    a reason. A script with final writes cannot start again, and its node gives no key away while it runs. So it fails if
+    the key does not arrive: in one of the `times`, or if its first run at a node waits for one of `writes` that waits for it."""
     def has_rival(o):
         return any(other.begin != o.begin and abs(other.begin - o.begin) < TOGETHER and
                    min(o.end, other.end) - max(o.begin, other.begin) > STUCK for other in writes)

@@ -43,6 +43,11 @@ def undeclared(keys, value):
     return [["EVAL", WRITE, 1, keys[0], value, *keys[1:]]]
 
 
+def publishing(keys, value):
+    """The message makes its writes final."""
+    return [["EVAL", "redis.call('PUBLISH', 'whole', '') " + WRITE, 1, keys[0], value, *keys[1:]]]
+
+
 def transaction(keys, value):
     return [["MULTI"], ["RPOP", keys[0]], ["LPUSH", keys[0], value], ["HSET", keys[1], "job", value], ["SET", keys[2], value],
             ["EXEC"]]
@@ -67,10 +72,10 @@ class Wholes(Callers):
 
     def __init__(self, *scene):
         super().__init__(*scene)
-        self.history, self.stopped, self.numbers = [], {}, itertools.count(1)
+        self.history, self.stopped, self.numbers = [], {undeclared: {}, publishing: {}}, itertools.count(1)
         self.reads_ahead = random.Random("read ahead %d" % self.seed).random() < 0.5
         for group in range(GROUPS):
-            write = self.rng.choice([script, undeclared, transaction, mset])
+            write = self.rng.choice([script, undeclared, publishing, transaction, mset])
             name = "whole:{%d}:" % group if write is mset or self.rng.random() < 0.4 else "whole:%d:" % group
             for _ in range(CLIENTS):
                 self.run(self.play, self.caller(), write, name, [name + part for part in "abc"])
@@ -89,16 +94,17 @@ class Wholes(Callers):
                 continue
             number = next(self.numbers)
             o = call(SET, name, *write(keys, ("%d:" % number).ljust(call.rng.choice(SIZES), "x")))
-            if write is undeclared and o.outcome != OK and (o.value is None or "CLUSTERDOWN" in o.value):
-                self.stopped[number] = o
+            if write in (undeclared, publishing) and o.outcome != OK and (o.value is None or "CLUSTERDOWN" in o.value):
+                self.stopped[write][number] = o
                 o = o._replace(outcome=UNKNOWN)
             self.history.append(o._replace(value=number))
 
     def violations(self, upsets):
-        times = self.weather.faulty + self.weather.moves + self.weather.new_links
-        times += [(0, math.inf)] * bool(SMALL_LINKS & set(self.plan.options))
-        self.broken_off = may_break_off(self.stopped, [o for o in self.history if o.kind == SET], times)
-        excused = [self.stopped[number] for number in self.broken_off]
+        faults = self.weather.faulty + [(0, math.inf)] * bool(SMALL_LINKS & set(self.plan.options))
+        self.broken_off = may_break_off(self.stopped[undeclared], [], faults)
+        self.broken_off |= may_break_off(self.stopped[publishing], [o for o in self.history if o.kind == SET],
+                                         faults + self.weather.moves + self.weather.new_links)
+        excused = [o for stopped in self.stopped.values() for number, o in stopped.items() if number in self.broken_off]
         self.failed = [(o, text) for o, text in self.failed if o not in excused]
         return super().violations(upsets)
 

@@ -18,7 +18,8 @@ struct moving_key {
     struct fetching *fetching;
     const struct key *key;
     struct load_moment moment;
-    struct out *out;  /* only at the donor; the rest is only for the recipient */
+    struct out *misses; /* for loads_copy(): those that have to be put back */
+    struct out *out;    /* only at the donor; the rest is only for the recipient */
     bool is_calm;     /* no drop was under way during the move, so the donor knew all that this node knows */
     uint64_t changed; /* fetching_time() of the change that stands for all of the donor's; 0: none yet */
 };
@@ -190,6 +191,8 @@ static void give_row(const struct moving_key *m)
 {
     span longest = longest_load(m->worker);
     struct fetching_by by = {.key = m->key->hash,
+                             .db = m->key->db,
+                             .name = key_slice(m->key),
                              .now = m->moment.now,
                              .copies = protect_has_rule(&m->worker->exec, key_slice(m->key)),
                              .dropped = store_last_drop_of(m->worker->server->store, m->key, NULL),
@@ -200,9 +203,11 @@ static void give_row(const struct moving_key *m)
 
     if (!fetching_extract(m->fetching, &by, &entry.row))
         return;
+    if (m->misses != NULL)
+        fetching_insert(m->fetching, &by, &entry.row);
     count_open_misses(&entry.row, after(by.now, (span){-longest.ms}));
     put(m, &entry);
-    if (entry.row.owed > 0)
+    if (entry.row.owed > 0 && m->misses == NULL)
         fill_profiles_moved(m->worker->server->herd->fill_profiles,
                             herd_prefix(&m->worker->exec, key_slice(m->key)), entry.row.owed);
 }
@@ -211,6 +216,8 @@ static void give_miss(void *arg, const struct miss *miss)
 {
     const struct moving_key *m = arg;
 
+    if (m->misses != NULL)
+        out_append(m->misses, miss, sizeof *miss);
     put(m, &(struct load_entry){.kind = LOAD_MISS,
                                 .miss = *miss,
                                 .is_overtaken = fetching_has_changed(m->fetching, miss->key, miss->when),
@@ -250,9 +257,10 @@ static void give_stale_fill(const struct moving_key *m)
                                     .ms_ago = recent_keys_age_ms(fills, m->key->hash, m->moment.now)});
 }
 
-void loads_give(struct worker *w, const struct key *key, bool with_slot, struct out *out)
+static void give(struct worker *w, const struct key *key, bool with_slot, struct out *out, struct out *misses)
 {
-    struct moving_key m = {.worker = w, .fetching = protect_fetching(&w->exec), .key = key, .out = out};
+    struct moving_key m = {
+        .worker = w, .fetching = protect_fetching(&w->exec), .key = key, .misses = misses, .out = out};
 
     m.moment = (struct load_moment){clock_steady(), (uint32_t)store_last_drop(w->server->store)};
     give_delete(&m);
@@ -265,6 +273,24 @@ void loads_give(struct worker *w, const struct key *key, bool with_slot, struct 
     if (with_slot ? protect_on(&w->exec) : protect_has_rule(&w->exec, key_slice(key)))
         give_unknown(&m, with_slot);
     give_stale_fill(&m);
+}
+
+void loads_give(struct worker *w, const struct key *key, bool with_slot, struct out *out)
+{
+    give(w, key, with_slot, out, NULL);
+}
+
+void loads_copy(struct worker *w, const struct key *key, struct out *out)
+{
+    struct out misses = {0};
+    struct miss miss;
+
+    give(w, key, false, out, &misses);
+    for (size_t left = out_pending(&misses); left > 0; left -= sizeof miss)
+        open_misses_put(w, memcpy(&miss, misses.data + left - sizeof miss, sizeof miss));
+    if (misses.failed)
+        loads_note_lost(w, key);
+    out_free(&misses);
 }
 
 void loads_each_key(struct worker *w, fetching_visitor *visit, void *arg)

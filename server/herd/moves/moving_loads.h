@@ -25,6 +25,8 @@ struct routes;
 
 /* Appends the record of a key that leaves, and forgets its loads. For most keys, the record is empty. */
 void loads_give(struct worker *w, const struct key *key, bool with_slot, struct out *out);
+/* The same, but the loads stay. To return to this state, give them away and take the record. */
+void loads_copy(struct worker *w, const struct key *key, struct out *out);
 /* Visits the keys that clients are loading. Most have no item, so no scan finds them. */
 void loads_each_key(struct worker *w, fetching_visitor *visit, void *arg);
 

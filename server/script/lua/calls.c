@@ -7,7 +7,6 @@
 
 #include "server/base/escape.h"
 #include "server/base/log.h"
-#include "server/core/hooks.h"
 #include "server/core/login/session_user.h"
 #include "server/command/atomic/used_keys.h"
 #include "server/command/run.h"
@@ -187,12 +186,28 @@ static void note_guest(void *arg, struct slice name)
     joint_note_guest(run->x, name, run->restarts && !run->has_written);
 }
 
+static enum restart restart_of(const struct run *run)
+{
+    if (run->restarts && !run->has_written)
+        return RESTART_FREE;
+    return run->undo != NULL && !run->keeps_to_keys && *run->undo != NULL ? RESTART_WITH_UNDO
+                                                                          : RESTART_IMPOSSIBLE;
+}
+
+static void note_slots(struct key_place *used, const struct key_place *place)
+{
+    used->many_slots |= place->many_slots || (used->some && used->slot != place->slot);
+    used->slot = place->slot;
+    used->some = true;
+}
+
 /* Brings the keys if other nodes serve them. Returns why the script cannot use them, or NULL. */
 static const char *refused_in_cluster(struct interpreter *i, const struct command *c, struct request *rq)
 {
     struct exec *x = i->run.x;
     const struct routes *routes = x->worker->routes.routes;
-    bool restarts = i->run.restarts && !i->run.has_written;
+    enum restart restart = restart_of(&i->run);
+    bool restarts = restart == RESTART_FREE;
     struct key_place place = {0};
     bool are_here;
 
@@ -215,12 +230,14 @@ static const char *refused_in_cluster(struct interpreter *i, const struct comman
             joint_keys_note_script(x->server->joint_keys, i->run.rq->argv[1]);
             joint_keys_note_late_script(x->server->joint_keys, i->run.rq->argv[1]);
         }
-        return result_of(hooks.connect(x, restarts && !i->run.has_asked_all));
+        return result_of(joint_connect(x, restart != RESTART_IMPOSSIBLE && !i->run.has_asked_all));
     }
     if (!(c->flags & CMD_PUBSUB))
         keys_place(x, c, rq, &place);
-    if (place.some)
+    if (place.some) {
+        note_slots(&i->run.used, &place);
         joint_note_call(x, c, rq);
+    }
     if (place.joint_keys)
         keys_each(x, c, rq, note_guest, &i->run);
     are_here = !place.some || (!place.many_holders && place.holder == ROUTE_HERE);
@@ -232,7 +249,7 @@ static const char *refused_in_cluster(struct interpreter *i, const struct comman
         return NULL;
     if (!restarts && uses_only_declared_keys(&i->run, c, rq) && joint_keeps_declared(x, c, rq))
         return NULL;
-    return result_of(joint_bring(x, c, rq, restarts, &i->run.ahead));
+    return result_of(joint_bring(x, c, rq, restart, &i->run.ahead));
 }
 
 /* Like refused_in_cluster(), but also waits for items that are still moving to this node. */
@@ -247,7 +264,7 @@ static const char *bring_keys(struct interpreter *i, const struct command *c, st
     why = refused_in_cluster(i, c, rq);
     if (why != NULL || x->session->parked != PARK_NOT || x->worker->routes.routes == NULL)
         return why;
-    return result_of(joint_await_items(x, c, rq, i->run.restarts && !i->run.has_written));
+    return result_of(joint_await_items(x, c, rq, restart_of(&i->run) != RESTART_IMPOSSIBLE));
 }
 
 enum { REFUSAL_MAX = PERMIT_TEXT_MAX + 64 };
@@ -359,6 +376,8 @@ static void perform(struct interpreter *i, const struct command *c, struct reque
     x->worker->growth.script_has_written = i->run.has_written;
     x->out = &i->reply;
     keep_to_keys(x, c, rq);
+    if (i->run.undo != NULL)
+        undo_save(x, i->run.undo, c, rq, *i->run.was_of_one_slot ? NULL : &i->undo_budget);
     x->backing = NULL;
     x->scripted = true;
     store_expect_locks(x->local, true);
@@ -376,6 +395,9 @@ static void perform(struct interpreter *i, const struct command *c, struct reque
     x->backing = backing;
     x->out = out;
     x->errors = errors;
+    if (i->run.everywhere != EVERYWHERE_REFUSED && restart_of(&i->run) != RESTART_IMPOSSIBLE &&
+        slice_begins_with((struct slice){i->reply.data, i->reply.len}, slice_of("-CLUSTERDOWN ")))
+        joint_retry_all(x);
 }
 
 static int push_protected(lua_State *lua)

@@ -322,18 +322,23 @@ static void load_all(struct interpreter *i)
     i->has_functions = true;
 }
 
+struct registered *functions_find(struct interpreter *i, struct slice name)
+{
+    if (!i->has_functions) {
+        group_io_send(i->worker->group_io);
+        load_all(i);
+    }
+    return find(i->functions, name);
+}
+
 void interpreter_call_function(struct exec *x, const struct script_call *call)
 {
     struct interpreter *i = interpreter_for(x);
-    const struct registered *f;
+    struct registered *f;
 
     if (i == NULL)
         return;
-    if (!i->has_functions) {
-        group_io_send(x->worker->group_io);
-        load_all(i);
-    }
-    if ((f = find(i->functions, call->rq->argv[1])) == NULL) {
+    if ((f = functions_find(i, call->rq->argv[1])) == NULL) {
         reply_error(x, "ERR Function not found");
         return;
     }
@@ -352,5 +357,6 @@ void interpreter_call_function(struct exec *x, const struct script_call *call)
                                     .read_only = f->flags & FUNCTION_NO_WRITES,
                                     .declares = true,
                                     .keeps_to_keys = f->keeps_to_keys,
+                                    .was_of_one_slot = &f->is_of_one_slot,
                                     .admission.allows_oom = f->flags & FUNCTION_ALLOW_OOM});
 }

@@ -12,7 +12,9 @@
 #include "server/core/libraries.h"
 #include "server/command/admission/admission.h"
 #include "server/nodes/handover/joint/read_ahead.h"
+#include "server/nodes/remote/ask/key_places.h"
 #include "server/script/script.h"
+#include "server/script/undo.h"
 
 /* The text of a script, and the Lua function that this worker has compiled from it. */
 struct compiled {
@@ -20,7 +22,8 @@ struct compiled {
     int function;          /* its index in the Lua registry */
     bool declares;         /* the text begins with "#!lua", so its flags are known */
     bool no_writes, allows_oom;
-    bool keeps_to_keys; /* see key_proof.h */
+    bool keeps_to_keys;  /* see key_proof.h */
+    bool is_of_one_slot; /* see struct run */
     UT_hash_handle by_sha, by_text;
 };
 
@@ -30,7 +33,8 @@ struct registered {
     char *name, *shown, *description;
     int callback; /* its index in the Lua registry */
     unsigned flags;
-    bool keeps_to_keys; /* see key_proof.h */
+    bool keeps_to_keys;  /* see key_proof.h */
+    bool is_of_one_slot; /* see struct run */
     UT_hash_handle hh;
 };
 
@@ -62,6 +66,11 @@ struct run {
     int64_t looked_ns;    /* when its running time was last checked */
     int look_every;       /* after how many instructions the time is checked again */
     bool keeps_to_keys;   /* see key_proof.h */
+    struct undo **undo;   /* its own or that of its transaction; NULL: it has none */
+    /* Whether its last complete run has used the keys of only one slot. Such a script is unlikely to need
+     * another node, so it saves no large items for `undo`. */
+    bool *was_of_one_slot;
+    struct key_place used; /* only `some`, `slot` and `many_slots` are set */
     struct read_ahead ahead;
 };
 
@@ -95,6 +104,7 @@ struct interpreter {
     bool has_functions; /* the functions of all libraries are registered */
     int64_t load_until_ns;
     struct run run;
+    struct undo_budget undo_budget;
     const char *stack_end; /* functions in C that call themselves may use the C stack down to this address */
     struct text text;      /* buffer in which C functions build texts */
     size_t work;           /* work that C functions have done since the clock was last checked */
@@ -138,6 +148,8 @@ struct slice shebang_word(struct slice *line);
 
 /* ---- functions.c ---- */
 int functions_register(lua_State *lua);
+/* Returns NULL if there is no such function. */
+struct registered *functions_find(struct interpreter *i, struct slice name);
 void functions_forget(struct registered **functions);
 
 /* Lua writes this text in front of the line number in an error. */

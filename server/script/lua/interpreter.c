@@ -15,6 +15,7 @@
 #include "server/base/ticks.h"
 #include "server/command/fills/stale_keys.h"
 #include "server/core/state.h"
+#include "server/command/handlers.h"
 #include "server/command/run.h"
 #include "server/net/flow/growth.h"
 #include "server/net/group_io.h"
@@ -36,6 +37,7 @@ enum {
     /* Number of scripts that each worker keeps compiled. Some programs write ids into their scripts, so they
      * never send the same one again. Compiled, it takes more than ten times the memory of its text. */
     COMPILED_MAX = 500,
+    COMPILE_ERROR_MAX = 1024,
 };
 
 struct interpreter *interpreter_of(lua_State *lua)
@@ -189,15 +191,20 @@ static struct interpreter *interpreter_new(struct worker *w)
     return i;
 }
 
+static struct interpreter *current_interpreter(struct worker *w)
+{
+    if (w->interpreter != NULL && w->interpreter->age != scripts_age(w->server))
+        interpreter_free(&w->interpreter);
+    return w->interpreter != NULL ? w->interpreter : (w->interpreter = interpreter_new(w));
+}
+
 struct interpreter *interpreter_for(struct exec *x)
 {
-    struct interpreter **i = &x->worker->interpreter;
+    struct interpreter *i = current_interpreter(x->worker);
 
-    if (*i != NULL && (*i)->age != scripts_age(x->server))
-        interpreter_free(i);
-    if (*i == NULL && (*i = interpreter_new(x->worker)) == NULL)
+    if (i == NULL)
         reply_error(x, "ERR out of memory");
-    return *i;
+    return i;
 }
 
 bool interpreter_try(struct interpreter *i, struct exec *x, int function_at, const void *argument)
@@ -295,30 +302,39 @@ static const char *read_shebang(struct slice *text, struct compiled *c, char *wr
     return why;
 }
 
-/* Compiles a text and pushes the function. Returns false if there is an error. Then the client has already
- * got it. */
-static bool compile(struct interpreter *i, struct exec *x, struct slice text, struct compiled *c)
+/* Compiles a text and pushes the function. Returns NULL, or an error, which may be in `room`. */
+static const char *try_to_compile(struct interpreter *i, struct slice text, struct compiled *c,
+                                  char room[COMPILE_ERROR_MAX])
 {
-    char room[256];
-    const char *wrong = read_shebang(&text, c, room, sizeof room);
+    const struct worker *w = i->worker;
+    const char *wrong = read_shebang(&text, c, room, COMPILE_ERROR_MAX);
     int status;
 
     if (wrong != NULL)
-        return reply_error(x, "%s", wrong);
+        return wrong;
     if (text.len > 0 && text.data[0] == LUA_SIGNATURE[0])
-        return reply_error(x, "ERR Error compiling script (new function): byte code cannot be loaded");
-    group_io_send(i->worker->group_io); /* compiling may take long */
-    i->limit = option_live(x->options, lua_memory_limit);
+        return "ERR Error compiling script (new function): byte code cannot be loaded";
+    group_io_send(w->group_io); /* compiling may take long */
+    i->limit = option_live(w->exec.options, lua_memory_limit);
     status = luaL_loadbuffer(i->lua, (const char *)text.data, text.len, NAME_OF_SCRIPTS);
     i->limit = 0;
     if (status == 0) {
-        c->keeps_to_keys =
-            (x->server->workers_len > 1 || x->worker->links != NULL) && key_proof_holds(i->lua);
-        return true;
+        c->keeps_to_keys = (w->server->workers_len > 1 || w->links != NULL) && key_proof_holds(i->lua);
+        return NULL;
     }
-    reply_error(x, "ERR Error compiling script (new function): %s", lua_tostring(i->lua, -1));
+    snprintf(room, COMPILE_ERROR_MAX, "ERR Error compiling script (new function): %s",
+             lua_tostring(i->lua, -1));
     lua_pop(i->lua, 1);
-    return false;
+    return room;
+}
+
+/* The same, but returns false if there is an error. Then the client has already got it. */
+static bool compile(struct interpreter *i, struct exec *x, struct slice text, struct compiled *c)
+{
+    char room[COMPILE_ERROR_MAX];
+    const char *wrong = try_to_compile(i, text, c, room);
+
+    return wrong == NULL || reply_error(x, "%s", wrong);
 }
 
 /* Stores the function on top of the stack as the compiled form of this script. */
@@ -341,7 +357,7 @@ static struct compiled *keep(struct interpreter *i, const struct compiled *found
     return c;
 }
 
-static const struct compiled *find_text(const struct interpreter *i, struct slice text)
+static struct compiled *find_text(const struct interpreter *i, struct slice text)
 {
     struct compiled *c;
 
@@ -349,7 +365,7 @@ static const struct compiled *find_text(const struct interpreter *i, struct slic
     return c;
 }
 
-static const struct compiled *find_sha(const struct interpreter *i, struct slice sha)
+static struct compiled *find_sha(const struct interpreter *i, struct slice sha)
 {
     struct compiled *c = NULL;
 
@@ -360,11 +376,10 @@ static const struct compiled *find_sha(const struct interpreter *i, struct slice
 
 /* If one of the following functions returns NULL, the client has already got the error. */
 
-static const struct compiled *compile_new(struct interpreter *i, struct exec *x, struct slice text,
-                                          bool loaded)
+static struct compiled *compile_new(struct interpreter *i, struct exec *x, struct slice text, bool loaded)
 {
     struct compiled found = {0};
-    const struct compiled *c = NULL;
+    struct compiled *c = NULL;
     struct script *script;
 
     if (!compile(i, x, text, &found))
@@ -380,10 +395,10 @@ static const struct compiled *compile_new(struct interpreter *i, struct exec *x,
     return c;
 }
 
-static const struct compiled *compile_known(struct interpreter *i, struct exec *x, struct slice sha)
+static struct compiled *compile_known(struct interpreter *i, struct exec *x, struct slice sha)
 {
     struct script *script = scripts_find(x->server, sha);
-    const struct compiled *c;
+    struct compiled *c;
     struct compiled found = {0};
 
     if (script == NULL) {
@@ -403,9 +418,9 @@ static const struct compiled *compile_known(struct interpreter *i, struct exec *
     return c;
 }
 
-static const struct compiled *find(struct interpreter *i, struct exec *x, const struct script_call *call)
+static struct compiled *find(struct interpreter *i, struct exec *x, const struct script_call *call)
 {
-    const struct compiled *c = call->sha.data != NULL ? find_sha(i, call->sha) : find_text(i, call->text);
+    struct compiled *c = call->sha.data != NULL ? find_sha(i, call->sha) : find_text(i, call->text);
 
     if (c != NULL)
         return c;
@@ -419,6 +434,44 @@ struct script *interpreter_load(struct exec *x, struct slice text, bool loaded)
     if (i == NULL || (find_text(i, text) == NULL && compile_new(i, x, text, loaded) == NULL))
         return NULL;
     return scripts_add(x->server, text, loaded);
+}
+
+/* Like find(), for a request that does not have its turn yet, and gets its error then. */
+static const struct compiled *find_ahead(struct interpreter *i, bool by_sha, struct slice name)
+{
+    const struct compiled *c = by_sha ? find_sha(i, name) : find_text(i, name);
+    struct compiled found = {0};
+    struct script *script;
+    char room[COMPILE_ERROR_MAX];
+
+    if (c != NULL)
+        return c;
+    if (by_sha) {
+        if ((script = scripts_find(i->worker->server, name)) == NULL)
+            return NULL;
+        c = find_ahead(i, false, script->text);
+        script_unpin(&script);
+        return c;
+    }
+    if (try_to_compile(i, name, &found, room) != NULL)
+        return NULL;
+    if ((script = scripts_add(i->worker->server, name, false)) != NULL)
+        return keep(i, &found, script);
+    lua_pop(i->lua, 1);
+    return NULL;
+}
+
+bool script_keeps_to_keys(struct exec *x, const struct command *command, const struct request *rq)
+{
+    struct interpreter *i = x->worker->interpreter;
+    const struct registered *f;
+    const struct compiled *c;
+
+    if ((i != NULL && i->run.session != NULL) || (i = current_interpreter(x->worker)) == NULL)
+        return false;
+    if (command->handler == cmd_fcall || command->handler == cmd_fcall_ro)
+        return (f = functions_find(i, rq->argv[1])) != NULL && f->keeps_to_keys;
+    return (c = find_ahead(i, command->with_text != NULL, rq->argv[1])) != NULL && c->keeps_to_keys;
 }
 
 /* ---- scripts that run for too long ---- */
@@ -693,10 +746,22 @@ static bool begin_alone(const struct interpreter *i, struct exec *x, const struc
     return false;
 }
 
+/* Returns where the undo of the script is: in `own`, in its transaction, or nowhere. */
+static struct undo **begin_undo(const struct run *run, struct exec *x, struct undo **own)
+{
+    if (run->within_exec)
+        return x->session->transaction != NULL ? &x->session->transaction->undo : NULL;
+    if (run->keeps_to_keys)
+        return NULL;
+    *own = undo_begin(x);
+    return own;
+}
+
 /* Runs the script until it ends or pauses. */
 static void run_on(struct interpreter *i, struct exec *x, const struct script_call *call)
 {
     bool was_alone = x->alone;
+    struct undo *undo = NULL;
     int status;
 
     if (!was_alone && !begin_alone(i, x, call)) {
@@ -705,6 +770,7 @@ static void run_on(struct interpreter *i, struct exec *x, const struct script_ca
         return;
     }
     i->run.x = x;
+    i->run.undo = call != NULL ? begin_undo(&i->run, x, &undo) : NULL;
     i->run.session = NULL;
     i->run.lets_go = false;
     i->run.turn_ns = 0;
@@ -715,7 +781,10 @@ static void run_on(struct interpreter *i, struct exec *x, const struct script_ca
     status = lua_resume(i->thread, i->run.args);
     i->run.args = 0;
     i->limit = 0;
-    /* the script reads a key that is being loaded, so it will start again from the beginning */
+    undo_end(x, &undo);
+    if (call != NULL && status == 0 && i->run.used.some)
+        *i->run.was_of_one_slot = !i->run.used.many_slots;
+    /* the script waits for a fill or for another node, so it will start again from the beginning */
     if (x->session->parked != PARK_NOT) {
         renew_thread(i);
         end_run(i, x);
@@ -786,7 +855,7 @@ void interpreter_start(struct interpreter *i, struct exec *x, const struct scrip
 void interpreter_call(struct exec *x, const struct script_call *call)
 {
     struct interpreter *i = interpreter_for(x);
-    const struct compiled *c = i != NULL ? find(i, x, call) : NULL;
+    struct compiled *c = i != NULL ? find(i, x, call) : NULL;
 
     if (c == NULL) {
         if (atomic_load_explicit(&x->server->modes, memory_order_relaxed) & SERVER_MONITORED)
@@ -805,6 +874,7 @@ void interpreter_call(struct exec *x, const struct script_call *call)
                                     .read_only = c->no_writes,
                                     .declares = c->declares,
                                     .keeps_to_keys = c->keeps_to_keys,
+                                    .was_of_one_slot = &c->is_of_one_slot,
                                     .admission.allows_oom = c->allows_oom,
                                     .restarts = !x->alone});
 }

@@ -1,8 +1,9 @@
 """Scripts take new undeclared keys to the joint node all the time. A flush gets its turn, and no script fails."""
 from machine import Event
+from scenarios.common.scripts import FINAL
 
 SETUP = {"nodes": 3}
-SCRIPT = "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1])"
+SCRIPT = FINAL + "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1])"
 
 
 def play(s):

@@ -1,8 +1,9 @@
 """A flush waits for a key at the joint node, where a script that has written something needs another key of that home."""
 from machine import sleep
+from scenarios.common.scripts import FINAL
 
 SETUP = {"nodes": 3}
-SCRIPT = "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1])"
+SCRIPT = FINAL + "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1])"
 LATENCY = 0.01
 
 

@@ -1,9 +1,10 @@
 """A cache read is waiting for a node, but no member is suspect, because only one path is cut. A script that writes before
 it needs an undeclared key of that node begins only after the cut. So it stops nobody, and stays whole."""
 from machine import sleep
+from scenarios.common.scripts import FINAL
 
 SETUP = {"workers": 2, "preempt_max": 0.005}
-SCRIPT = "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1])"
+SCRIPT = FINAL + "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1])"
 
 
 def play(s):

@@ -3,9 +3,10 @@ key. The next one does not stop the node again and fail halfway, but begins when
 healthy nodes do not delay it, even at the second fault."""
 from machine import sleep
 from scenarios.common import outages
+from scenarios.common.scripts import FINAL
 
 SETUP = {"workers": 2, "preempt_max": 0.005}
-SCRIPT = "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1])"
+SCRIPT = FINAL + "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1])"
 
 
 def cut_once(s, joint, home, scripters, readers, counter, other, keys):

@@ -1,9 +1,10 @@
 """A home asks for its key, and then forwards a script that needs this key after a write. The joint node reads both at once.
 It must send the key before it runs the script, because the home cannot lend a key that it is still waiting for."""
 from machine import sleep
+from scenarios.common.scripts import FINAL
 
 SETUP = {"options": {"pack": "no"}}
-SCRIPT = "redis.call('INCR', KEYS[1]) return redis.call('STRLEN', ARGV[1])"
+SCRIPT = FINAL + "redis.call('INCR', KEYS[1]) return redis.call('STRLEN', ARGV[1])"
 
 
 def play(s):

@@ -1,9 +1,10 @@
 """One worker of the joint node returns many keys in one answer. A script at another worker, which needs one of them after a
 write, must not begin in between: it would stop the first worker, and wait for a key that is in the unfinished answer."""
 from machine import sleep
+from scenarios.common.scripts import FINAL
 
 SETUP = {"workers": 2}
-SCRIPT = "redis.call('INCR', KEYS[1]) return redis.call('EXISTS', unpack(ARGV))"
+SCRIPT = FINAL + "redis.call('INCR', KEYS[1]) return redis.call('EXISTS', unpack(ARGV))"
 
 
 def play(s):

@@ -1,8 +1,9 @@
 """The link to a home breaks while a large key returns. This delays scripts that need other nodes' keys only briefly."""
 from machine import sleep
+from scenarios.common.scripts import FINAL
 
 SETUP = {"options": {"pack": "no", "max-item-size": "16mb", "maxmemory": "256mb"}}
-SCRIPT = "redis.call('INCR', KEYS[1]) return redis.call('STRLEN', ARGV[1])"
+SCRIPT = FINAL + "redis.call('INCR', KEYS[1]) return redis.call('STRLEN', ARGV[1])"
 SIZE = 8_000_000
 
 

@@ -1,8 +1,9 @@
 """A node pauses for less than a second. A script that writes before it needs an undeclared key of that node begins only
 afterwards. So it does not fail halfway, and the joint node serves its other clients meanwhile."""
 from machine import sleep
+from scenarios.common.scripts import FINAL
 
-SCRIPT = "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1])"
+SCRIPT = FINAL + "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1])"
 
 
 def play(s):

@@ -1,10 +1,11 @@
 """A home gets no packets from the only voter, and so loses its leases. Scripts that have written need its keys. They do not
 stop the other clients of their node. After one has failed, the next ones wait, and stay whole if the home recovers."""
 from machine import ADDRESS, sleep
+from scenarios.common.scripts import FINAL
 
 SETUP = {"options": {"cluster-seeds": ADDRESS % 1}, "sizes": {1: {"weight": 0}}, "state_files": False, "preempt_max": 0.005,
          "workers": 2}
-SCRIPT = "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1])"
+SCRIPT = FINAL + "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1])"
 STALL = 0.1  # seconds for which a script may delay other clients
 
 

@@ -2,9 +2,10 @@
 answering "later". The script gives up before the cache clients of its node do."""
 from machine import sleep
 from scenarios.common import outages
+from scenarios.common.scripts import FINAL
 
 SETUP = {"preempt_max": 0.005}
-SCRIPT = "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1])"
+SCRIPT = FINAL + "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1])"
 
 
 def play(s):

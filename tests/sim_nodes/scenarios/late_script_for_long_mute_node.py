@@ -2,9 +2,10 @@
 ended, or take detours. The script still counts that time, so it stops its own node only for a moment."""
 from machine import now, sleep
 from scenarios.common import outages
+from scenarios.common.scripts import FINAL
 
 SETUP = {"workers": 2, "preempt_max": 0.005}
-SCRIPT = "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1]) -- %s: not known as a late script"
+SCRIPT = FINAL + "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1]) -- %s: not known as a late script"
 STALL = 0.15  # seconds for which the script may stop its node
 
 

@@ -1,10 +1,11 @@
 """A script has written, and needs an undeclared key of a node that pauses. It waits for as long as cluster-hold-ms allows,
 and longer if that node is only busy. So it stays whole."""
 from machine import sleep
+from scenarios.common.scripts import FINAL
 from steps import BUSY
 
 SETUP = {"preempt_max": 0.005}
-SCRIPT = "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1])"
+SCRIPT = FINAL + "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1])"
 
 
 def play(s):

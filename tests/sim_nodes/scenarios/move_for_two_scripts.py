@@ -1,8 +1,9 @@
 """A script has written something, and then needs an undeclared key that another request is already fetching."""
 from machine import sleep
+from scenarios.common.scripts import FINAL
 
 SETUP = {"nodes": 2, "workers": 2}
-SCRIPT = "redis.call('INCR', KEYS[1]) return redis.call('GET', ARGV[1])"
+SCRIPT = FINAL + "redis.call('INCR', KEYS[1]) return redis.call('GET', ARGV[1])"
 CLIENTS = 4  # so that both workers have some
 
 

@@ -2,9 +2,10 @@
 time, and the script counts the time for which an earlier one has waited. So none of their clients times out."""
 from machine import sleep
 from scenarios.common import outages
+from scenarios.common.scripts import FINAL
 
 SETUP = {"options": {"herd-protect": "page:*"}, "preempt_max": 0.005}
-SCRIPT = "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1])"
+SCRIPT = FINAL + "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1])"
 
 
 def play(s):

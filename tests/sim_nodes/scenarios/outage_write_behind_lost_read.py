@@ -2,9 +2,10 @@
 node, this write waits behind the read. That time counts as a part of its wait for the frozen node."""
 from machine import sleep
 from scenarios.common import outages
+from scenarios.common.scripts import FINAL
 
 SETUP = {"options": {"herd-protect": "page:*"}, "preempt_max": 0.005}  # so the read goes on if the node is suspect
-SCRIPT = "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1])"
+SCRIPT = FINAL + "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1])"
 
 
 def play(s):

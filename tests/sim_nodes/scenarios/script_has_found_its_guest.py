@@ -1,9 +1,10 @@
 """A script finds its undeclared key at the joint node in its first run. In the second one, the key is on its way home."""
 from machine import sleep
 from scenarios.common import standbys
+from scenarios.common.scripts import FINAL
 
 SETUP = standbys.SETUP
-SCRIPT = "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1])"
+SCRIPT = FINAL + "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1])"
 
 
 def play(s):

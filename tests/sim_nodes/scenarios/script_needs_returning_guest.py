@@ -1,9 +1,10 @@
 """A script needs an undeclared key that is on its way home. That answer waits for the standby, and then for the script."""
 from machine import sleep
 from scenarios.common import standbys
+from scenarios.common.scripts import FINAL
 
 SETUP = standbys.SETUP
-SCRIPT = "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1])"
+SCRIPT = FINAL + "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1])"
 
 
 def play(s):

@@ -1,8 +1,9 @@
 """A script at the joint node waits for an undeclared key. Its home waits for its standby, which is the joint node."""
 from scenarios.common import standbys
+from scenarios.common.scripts import FINAL
 
 SETUP = {"options": standbys.OPTIONS}
-SCRIPT = "redis.call('INCR', KEYS[1]) return redis.call('RPUSH', ARGV[1], 'new')"
+SCRIPT = FINAL + "redis.call('INCR', KEYS[1]) return redis.call('RPUSH', ARGV[1], 'new')"
 
 
 def play(s):

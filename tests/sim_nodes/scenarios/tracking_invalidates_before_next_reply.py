@@ -3,10 +3,11 @@ cut off delays the writer once, and its clients then drop all their copies."""
 import itertools
 
 from machine import sleep
+from scenarios.common.scripts import FINAL
 from scenarios.common.tracking import DROP_ALL, call, tracking_client
 
 SETUP = {"workers": 2, "latency": 0.002}
-LATE_WRITE = "redis.call('SET', KEYS[1], 1) return redis.call('SET', ARGV[1], 1)"
+LATE_WRITE = FINAL + "redis.call('SET', KEYS[1], 1) return redis.call('SET', ARGV[1], 1)"
 
 
 def pushes_before_reply(client):

@@ -1,9 +1,10 @@
 """A script waits for two items that are moving to its node. Another client has asked for the second one just before, so that
 answer arrives while the script waits for the first one."""
 from machine import sleep
+from scenarios.common.scripts import FINAL
 
 SETUP = {"nodes": 1, "spares": 1, "latency": 0.005}
-SCRIPT = "redis.call('SET', KEYS[1], 1) return {redis.call('GET', ARGV[1]), redis.call('GET', ARGV[2])}"
+SCRIPT = FINAL + "redis.call('SET', KEYS[1], 1) return {redis.call('GET', ARGV[1]), redis.call('GET', ARGV[2])}"
 
 
 def play(s):

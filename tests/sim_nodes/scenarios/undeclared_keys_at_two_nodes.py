@@ -1,5 +1,7 @@
 """Scripts write before they use undeclared keys of other nodes. They do not wait for each other, or for keys that are away."""
-WRITE = "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1])"
+from scenarios.common.scripts import FINAL
+
+WRITE = FINAL + "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1])"
 
 
 def play(s):

@@ -1,7 +1,8 @@
 """A script that writes before it uses an undeclared key waits for moving slots before it begins, not in the middle."""
 from machine import sleep
+from scenarios.common.scripts import FINAL
 
-WRITE = "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1])"
+WRITE = FINAL + "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1])"
 
 
 def play(s):

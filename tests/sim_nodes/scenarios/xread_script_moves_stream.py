@@ -1,9 +1,10 @@
 """XREAD gets the entry of the script that has moved its stream."""
 from scenarios.common import times
+from scenarios.common.scripts import FINAL
 
 SETUP = {"nodes": 2}
 # After its first write, the script runs on without a break. So XREAD cannot follow its stream before XADD.
-SCRIPT = "redis.call('SET', KEYS[1], 1) return redis.call('XADD', ARGV[1], '1-1', 'a', 'b')"
+SCRIPT = FINAL + "redis.call('SET', KEYS[1], 1) return redis.call('XADD', ARGV[1], '1-1', 'a', 'b')"
 
 
 def play(s):

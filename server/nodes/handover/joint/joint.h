@@ -26,7 +26,9 @@
  * 4. The keys of a joint request must be at the joint node all at the same time, and each grant must run
  *    when the request begins.
  * 5. JOIN and BACK are moves (move.h). If the joint node has no room for a key, the request gets an error. If
- * its home has none, the joint node goes on serving it. */
+ * its home has none, the joint node goes on serving it.
+ * 6. A script that waits for another node stops its own. So it does this only at the joint node, and gives
+ * way there after half the usual time. Only a script that cannot start again waits wherever it is. */
 #ifndef CORRAL_JOINT_H
 #define CORRAL_JOINT_H
 
@@ -37,6 +39,20 @@
 
 struct read_ahead;
 struct routes;
+
+/* Whether a running script can start again from its beginning. */
+enum restart {
+    RESTART_FREE,      /* it has only read */
+    RESTART_WITH_UNDO, /* see script/undo.h */
+    RESTART_IMPOSSIBLE
+};
+
+enum joint_bring {
+    JOINT_BROUGHT,      /* the keys are here now */
+    JOINT_STARTS_AGAIN, /* the request is parked, and the script starts again at the joint node */
+    JOINT_FAILED,       /* the node that has the keys does not answer */
+    JOINT_REFUSED       /* only keys of this node can be used */
+};
 
 /* Implements hooks.place_of_joint_keys: returns which node serves a key, if `holder` serves its slot:
  * ROUTE_HERE, a member, or ROUTE_NOBODY. The last means that the key is on its way, and that the request
@@ -72,12 +88,13 @@ bool joint_script_may_begin(struct exec *x);
  * there like a late script. Returns false if it has to start again. The caller has the turn (gate.h), so no
  * key leaves afterwards. */
 bool joint_script_may_write(struct exec *x);
-/* A script runs alone, and is about to use keys that it has not declared and that are not here.
- * `restarts`: the script has not written anything yet. */
+/* A script runs alone, and is about to use keys that it has not declared and that are not here. */
 enum joint_bring joint_bring(struct exec *x, const struct command *command, const struct request *rq,
-                             bool restarts, struct read_ahead *ahead);
-/* Like joint_bring(), for a script that is about to ask all other nodes. Implements hooks.connect. */
+                             enum restart restart, struct read_ahead *ahead);
+/* Like joint_bring(), for a script that is about to ask all other nodes. */
 enum joint_bring joint_connect(struct exec *x, bool restarts);
+/* Call it if a request for all nodes has failed. If slots are moving, the script starts again. */
+void joint_retry_all(struct exec *x);
 /* Like joint_bring(), for keys that this node serves. Their items may still be at the previous node
  * (handover.h).
  */

@@ -42,7 +42,7 @@ static int64_t bring_ms(const struct exec *x)
 /* The wait of a script for its keys. */
 struct bringing {
     struct exec *x;
-    int64_t until_ms;
+    int64_t max_ms, until_ms;
     bool answers;    /* false: a key cannot come in time */
     uint16_t silent; /* the index of the silent or refusing member, or NOBODY */
     span rest;       /* for open_breaker() */
@@ -88,10 +88,10 @@ static void check_leases(void *arg, struct slice name)
     }
 }
 
-static struct bringing begin_bringing(struct exec *x)
+static struct bringing begin_bringing(struct exec *x, int64_t max_ms)
 {
     return (struct bringing){
-        .x = x, .until_ms = clock_ticks_ms() + bring_ms(x), .answers = true, .silent = NOBODY};
+        .x = x, .max_ms = max_ms, .until_ms = clock_ticks_ms() + max_ms, .answers = true, .silent = NOBODY};
 }
 
 /* Sends the questions, and returns how many keys they have brought. */
@@ -134,7 +134,7 @@ static bool bring(struct bringing *b, const struct command *c, const struct requ
         if (guesses)
             read_ahead_add(ahead, &s);
         if ((arrived = ask_and_await(b, s.questions)) > 1)
-            b->until_ms = clock_ticks_ms() + bring_ms(x);
+            b->until_ms = clock_ticks_ms() + b->max_ms;
         if (guesses && arrived > 0)
             read_ahead_adapt(ahead, since(clock_steady(), began).ms, arrived);
         joint_call_back(x->worker);
@@ -151,7 +151,7 @@ static bool bring(struct bringing *b, const struct command *c, const struct requ
 static bool bring_now(struct exec *x, const struct command *c, const struct request *rq,
                       struct read_ahead *ahead)
 {
-    struct bringing b = begin_bringing(x);
+    struct bringing b = begin_bringing(x, bring_ms(x));
 
     return bring(&b, c, rq, ahead);
 }
@@ -192,9 +192,9 @@ static void open_breaker(void *arg, struct slice name)
 /* Like bring_now(), for a script that loses no write if its keys do not come. If the attempt fails, the home
  * is left alone for `rest`. */
 static bool try_to_bring(struct exec *x, const struct command *c, const struct request *rq,
-                         struct read_ahead *ahead, span rest)
+                         struct read_ahead *ahead, int64_t max_ms, span rest)
 {
-    struct bringing b = begin_bringing(x);
+    struct bringing b = begin_bringing(x, max_ms);
 
     keys_each(x, c, rq, check_breaker, &b);
     if (!b.answers)
@@ -230,7 +230,7 @@ static bool are_guests(struct exec *x, const struct command *c, const struct req
 bool joint_keeps_declared(struct exec *x, const struct command *c, const struct request *rq)
 {
     if (are_guests(x, c, rq))
-        (void)try_to_bring(x, c, rq, NULL, (span){option_live(x->options, cluster_lease_ms)});
+        (void)try_to_bring(x, c, rq, NULL, bring_ms(x), (span){option_live(x->options, cluster_lease_ms)});
     return are_guests(x, c, rq);
 }
 
@@ -284,10 +284,11 @@ static bool start_again(struct exec *x, span pause)
 
 /* Lets the script start again at the joint node. Only scripts there wait for other nodes while they run
  * alone, because two scripts at two nodes could otherwise wait for each other. Returns false if the script
- * must not wait any more. It then has to ask from here, like one that has written something. */
+ * must not wait any more. It then has to ask from here, like one whose writes are final. */
 static bool go_to_joint_node(struct exec *x, bool is_for_tag)
 {
-    if (!start_again(x, (span){0}))
+    /* A script that is still here has come back, or is in a transaction that cannot be sent. */
+    if (!start_again(x, (span){x->session->holding & HOLDS_JOINT ? JOINT_LOOK_MS : 0}))
         return false;
     x->session->holding |= HOLDS_JOINT | (is_for_tag ? HOLDS_SPLIT_TAG : 0);
     return true;
@@ -464,6 +465,15 @@ enum joint_bring joint_connect(struct exec *x, bool restarts)
     return restarts && start_again(x, (span){JOINT_LOOK_MS}) ? JOINT_STARTS_AGAIN : JOINT_FAILED;
 }
 
+void joint_retry_all(struct exec *x)
+{
+    const struct routes *now = routes_pin_current(x->server);
+
+    if (now != NULL && (now->version != x->worker->routes.routes->version || now->view->moving > 0))
+        (void)waits_for_blocker(x, BLOCKER_MOVES);
+    routes_unpin(&now);
+}
+
 bool joint_script_waits(struct exec *x, const struct command *c, const struct request *rq)
 {
     if (c->asks == ASK_BY_QUEUE && !x->session->redirects && !everywhere_is_all_here(x) &&
@@ -566,13 +576,34 @@ static bool are_own_keys(struct exec *x, const struct command *c, const struct r
     return !place.many_homes && place.home == ROUTE_HERE;
 }
 
+/* A script that has written may compute other keys in each run, for example from a counter. So it waits on
+ * the spot if it can. But it gives way before the time is over for a script at the other node that waits for
+ * this one, and that may be unable to start again. */
+static enum joint_bring bring_or_undo(struct exec *x, const struct command *c, const struct request *rq,
+                                      struct read_ahead *ahead)
+{
+    if (!has_waited_enough(x, c, rq)) {
+        if (try_to_bring(x, c, rq, ahead, link_now_max_mute_ms(x->worker) / 2, (span){bring_ms(x)}))
+            return JOINT_BROUGHT;
+        if (start_again(x, (span){JOINT_LOOK_MS})) {
+            (void)joint_look_for_all(x, c, rq, ahead);
+            return JOINT_STARTS_AGAIN;
+        }
+    }
+    if (bring_now(x, c, rq, ahead))
+        return JOINT_BROUGHT;
+    if (exec_outcome(x) != PARK_FRESH)
+        wait_budget_charge(x, x->session->parked_first);
+    return JOINT_FAILED;
+}
+
 /* The script of a cluster client stays at its node, and only takes this node's own keys back. */
-enum joint_bring joint_bring(struct exec *x, const struct command *c, const struct request *rq, bool restarts,
-                             struct read_ahead *ahead)
+enum joint_bring joint_bring(struct exec *x, const struct command *c, const struct request *rq,
+                             enum restart restart, struct read_ahead *ahead)
 {
     span rest = {REST_ATTEMPTS * bring_ms(x)};
     uint16_t node;
-    bool is_for_tag;
+    bool is_for_tag, restarts = restart == RESTART_FREE;
 
     if ((x->session->redirects && !are_own_keys(x, c, rq)) || !joint_node(x->worker, &node) || has_origins(x))
         return JOINT_REFUSED;
@@ -581,20 +612,22 @@ enum joint_bring joint_bring(struct exec *x, const struct command *c, const stru
         note_script(x, restarts);
     if (x->session->redirects)
         ahead = NULL;
-    else if (node != ROUTE_HERE && restarts && go_to_joint_node(x, is_for_tag))
+    else if (node != ROUTE_HERE && restart != RESTART_IMPOSSIBLE && go_to_joint_node(x, is_for_tag))
         return JOINT_STARTS_AGAIN;
     counter_add(x->counters, joint_undeclared, 1);
-    if (restarts)
+    if (restart != RESTART_IMPOSSIBLE)
         exec_extend_after_fill(x);
+    if (restart == RESTART_WITH_UNDO)
+        return bring_or_undo(x, c, rq, ahead);
     if (restarts && has_waited_enough(x, c, rq)) {
-        if (try_to_bring(x, c, rq, ahead, rest))
+        if (try_to_bring(x, c, rq, ahead, bring_ms(x), rest))
             return JOINT_BROUGHT;
         wait_budget_charge(x, x->session->parked_first);
         return JOINT_FAILED;
     }
-    if (restarts && is_in_long_loop(x, ahead) && try_to_bring(x, c, rq, ahead, rest))
+    if (restarts && is_in_long_loop(x, ahead) && try_to_bring(x, c, rq, ahead, bring_ms(x), rest))
         return JOINT_BROUGHT;
-    /* If the script has written something, it cannot move to the joint node, so this node gets the key. */
+    /* A script that cannot start again cannot move to the joint node, so this node gets the key. */
     if (restarts && start_again(x, (span){JOINT_LOOK_MS})) {
         (void)joint_look_for_all(x, c, rq, ahead); /* other requests go on until the keys arrive */
         return JOINT_STARTS_AGAIN;

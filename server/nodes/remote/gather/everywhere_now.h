@@ -1,7 +1,7 @@
 /* everywhere_now.h - requests for all nodes, such as KEYS, DBSIZE and SCRIPT, in scripts and transactions.
  *
  * The script or EXEC waits for the other nodes (link_now.h). Two nodes could wait for each other, so only the
- * joint node does this, apart from the first run of a script that cannot start again.
+ * joint node does this, apart from the first run of a script whose writes are final.
  *
  * Keys are listed and counted by a cluster scan (cluster_scan/cluster_scan.h). The kinds below say how the
  * replies are merged instead while a node of 0.4.0 is in the cluster. */

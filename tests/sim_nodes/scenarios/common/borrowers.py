@@ -2,9 +2,10 @@
 import itertools
 
 from scenarios.common import standbys
+from scenarios.common.scripts import FINAL
 
-MOVES_JOB = "local job = redis.call('RPOP', KEYS[1]) return redis.call('RPUSH', ARGV[1], job)"
-READS_LIST = "redis.call('RPOP', KEYS[1]) return redis.call('LLEN', ARGV[1])"
+MOVES_JOB = FINAL + "local job = redis.call('RPOP', KEYS[1]) return redis.call('RPUSH', ARGV[1], job)"
+READS_LIST = FINAL + "redis.call('RPOP', KEYS[1]) return redis.call('LLEN', ARGV[1])"
 numbers = itertools.count()
 
 

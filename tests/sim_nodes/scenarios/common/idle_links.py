@@ -1,7 +1,9 @@
 """idle_links.py - for scenarios in which a request is the first one on its links for a long time."""
+from scenarios.common.scripts import FINAL
+
 WORKERS = 3
 SETUP = {"workers": WORKERS}
-AFTER_WRITE = "redis.call('SET', KEYS[1], 1) "
+AFTER_WRITE = FINAL + "redis.call('SET', KEYS[1], 1) "
 # Requests that ask other nodes while they run, so that they cannot simply wait and begin again.
 PIPELINES = [
     [["EVAL", "return redis.call('DBSIZE')", 0]],

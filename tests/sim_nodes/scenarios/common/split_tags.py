@@ -1,6 +1,8 @@
 """split_tags.py - two keys with one hash tag, of which the joint node has only one."""
 import itertools
 
+from scenarios.common.scripts import FINAL, first_run
+
 NUMBERS = itertools.count()
 
 
@@ -25,11 +27,5 @@ def split_pair(s, home, prefix=""):
 
 def script_requests(client, form, declared, undeclared):
     """Returns requests that increment both keys with a script that no node has run yet. They reply the difference."""
-    name = "script%d" % next(NUMBERS)
-    text = "local %s = redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1]) - %s" % (name, name)
-    if form == "FCALL":
-        library = "#!lua name=%s\nredis.register_function('%s', function(KEYS, ARGV) %s end)" % (name, name, text)
-        client("FUNCTION", "LOAD", library)
-        return [["FCALL", name, 1, declared, undeclared]]
-    request = ["EVAL", text, 1, declared, undeclared]
-    return [["MULTI"], request, ["EXEC"]] if form == "MULTI" else [request]
+    text = FINAL + "local first = redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1]) - first"
+    return first_run(client, form, text, declared, undeclared)
