@@ -27,6 +27,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Callable
 from pathlib import Path
 
 sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "tests"))
@@ -43,12 +44,12 @@ SIZES = {"hash": [5, 50, 5000, 400000], "set": [5, 50, 5000, 400000], "sorted": 
          "stream": [100, 1000000]}
 
 
-def sizes(kind):
+def sizes(kind: str) -> list[int]:
     return [int(size) for size in os.environ.get("BENCH_SIZES", "").split()] or SIZES.get(kind, [5, 50, 5000])
 
 
 class Server:
-    def __init__(self, name, words, port, directory):
+    def __init__(self, name: str, words: list[str], port: int, directory: str) -> None:
         self.name = name
         log = open(os.path.join(directory, name), "wb")
         pin = ["chrt", "-b", "0", "taskset", "-c", "0"]
@@ -63,7 +64,7 @@ class Server:
             sys.exit(name + " does not start")
         self.client = Client(port)
 
-    def ask(self, *batches):
+    def ask(self, *batches: bytes) -> None:
         """Sends each batch on its own connection, with a PING at the end, and reads until the reply to this PING."""
         for link, batch in zip(self.links, batches):
             link.sendall(batch + request("PING", "the-end"))
@@ -75,27 +76,27 @@ class Server:
                     sys.exit(self.name + " hung up")
                 tail = (tail + some)[-13:]
 
-    def cpu_ns(self):
+    def cpu_ns(self) -> int:
         return sum(int(open(task).read().split()[0])
                    for task in glob.glob("/proc/%d/task/*/schedstat" % self.process.pid))
 
-    def used(self):
+    def used(self) -> int:
         return int(self.client.info("memory")["used_memory"])
 
 
 VERBS = {"hash": "HSET", "times": "HSET", "set": "SADD", "sorted": "ZADD", "list": "RPUSH", "numbers": "RPUSH", "stream": "XADD"}
 
 
-def member(kind, number):
+def member(kind: str, number: int) -> str:
     return str(1000000000 + number * 7919) if kind == "numbers" else "field:%d" % number
 
 
-def additions(kind, key, first, end):
+def additions(kind: str, key: int, first: int, end: int) -> bytes:
     """Returns the requests that add these members to a collection."""
     name = "%s:%d" % (kind, key)
     if kind == "stream":
         return request("XADD", name, "*", "myfield", "data") * (end - first)
-    words = []
+    words: list[int | str] = []
     for i in range(first, end):
         if kind == "sorted":
             words.append(i * 7919 % 1000003)
@@ -107,7 +108,7 @@ def additions(kind, key, first, end):
     return request(VERBS[kind], name, *words)
 
 
-def fill(server, kind, size):
+def fill(server: Server, kind: str, size: int) -> float:
     """Stores this number of members in collections of this size. Returns the memory per member."""
     before = server.used()
     batch = b""
@@ -121,24 +122,26 @@ def fill(server, kind, size):
     return (server.used() - before) / (MEMBERS[kind] // size * size)
 
 
-def commands(kind, size, dice):
+def commands(kind: str, size: int, dice: random.Random) -> dict[str, Callable[[], bytes]]:
     if kind == "other":
-        def count(keys):
+        def count(keys: int) -> bytes:
             key = "seen:%d:%d" % (keys, dice.randrange(keys))
             return request("PFADD", key, dice.random()) + request("PFCOUNT", key)
         return {"PFADD, PFCOUNT, sparse": lambda: count(200), "PFADD, PFCOUNT, dense": lambda: count(1),
                 "INFO": lambda: request("INFO")}
     if kind == "script":
         get, text = "return redis.call('GET', KEYS[1])", "text:%d"
-        return {"SET": lambda: request("SET", text % dice.randrange(1000), "x" * 20),
-                "EVAL of a GET": lambda: request("EVAL", get, 1, text % dice.randrange(1000)),
-                "MULTI, two SET, EXEC": lambda: request("MULTI") + request("SET", text % dice.randrange(1000), "x" * 20)
-                                                + request("SET", text % dice.randrange(1000), "x" * 20) + request("EXEC")}
 
-    def key():
+        def store() -> bytes:
+            return request("SET", text % dice.randrange(1000), "x" * 20)
+        return {"SET": store,
+                "EVAL of a GET": lambda: request("EVAL", get, 1, text % dice.randrange(1000)),
+                "MULTI, two SET, EXEC": lambda: request("MULTI") + store() + store() + request("EXEC")}
+
+    def key() -> str:
         return "%s:%d" % (kind, dice.randrange(MEMBERS[kind] // size))
 
-    def field():
+    def field() -> str:
         return "field:%d" % dice.randrange(size)
 
     if kind == "times":
@@ -176,14 +179,14 @@ def commands(kind, size, dice):
     return made
 
 
-def cost(server, turns):
+def cost(server: Server, turns: list[list[bytes]]) -> float:
     before = server.cpu_ns()
     for batches in turns:
         server.ask(*batches)
     return (server.cpu_ns() - before) / (TURNS * CONNECTIONS * PIPELINE)
 
 
-def main():
+def main() -> None:
     os.sched_setaffinity(0, {0})
     print("| | members | Corral | redis | Corral / redis |\n|---|---|---|---|---|")
     for kind in sys.argv[1:] or [*VERBS, "script", "other"]:
@@ -198,23 +201,25 @@ def main():
                         server.process.wait()
 
 
-def start(directory):
+def start(directory: str) -> list[Server]:
     corrald = os.environ.get("BENCH_CORRALD", "bin/corrald")
     return [Server("corral", [corrald, "--port", str(PORT), "--memcache-port", "0", "--threads", "1"], PORT, directory),
             Server("redis", ["redis-server", "--port", str(PORT + 1), "--save", "", "--appendonly", "no",
                              "--dir", directory], PORT + 1, directory)]
 
 
-def row(what, size, pairs, unit):
+def row(what: str, size: int, pairs: list[list[float]], unit: str) -> None:
     """Calculates the ratio within each round, because other load affects both servers then, and uses the median."""
     ours, theirs = [statistics.median(pair[i] for pair in pairs) for i in range(2)]
     ratio = statistics.median(pair[0] / pair[1] for pair in pairs)
     print("| %s | %d | %.0f %s | %.0f %s | %.2f |" % (what, size, ours, unit, theirs, unit, ratio), flush=True)
 
 
-def measure(servers, kind, size):
+def measure(servers: list[Server], kind: str, size: int) -> None:
     if kind in VERBS:
-        row("memory of an entry of a stream" if kind == "stream" else "memory of a member of a " + {"numbers": "list of numbers", "times": "hash of times", "sorted": "sorted set"}.get(kind, kind), size, [[fill(server, kind, size) for server in servers]], "bytes")
+        name = {"numbers": "list of numbers", "times": "hash of times", "sorted": "sorted set"}.get(kind, kind)
+        what = "an entry of a stream" if kind == "stream" else "a member of a " + name
+        row("memory of " + what, size, [[fill(server, kind, size) for server in servers]], "bytes")
     for name, make in commands(kind, size, random.Random(1)).items():
         rounds = []
         for _ in range(ROUNDS):

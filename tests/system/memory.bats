@@ -216,7 +216,7 @@ with Client(sys.argv[1], 30) as node:
         assert without_files_kb < 256 * 1024 * 1.02, (key, without_files_kb)
 END
     echo "$(rss_kb) kB resident, $(cli DBSIZE) keys"
-    rss_below $((256 * 1024 * 103 / 100))
+    rss_below $((256 * 1024 * 103 / 100 + 8192)) # with the code of the libraries
     [ "$(cli DBSIZE)" -gt 1600 ]
 }
 

@@ -7,7 +7,7 @@ Prints `half` when half of the jobs are done. BLMOVE moves each job to a second 
 import sys
 import threading
 
-from play import Client
+from play import Player
 
 PRODUCERS, QUEUES = 4, 5
 JOBS, PORTS = int(sys.argv[1]), [int(port) for port in sys.argv[2:]]
@@ -18,11 +18,11 @@ class Follower:
     """Follows MOVED to other nodes, as a redis cluster client does."""
 
     def __init__(self, port):
-        self.client = Client(port)
+        self.client = Player(port)
 
     def ask(self, *words):
-        while isinstance(said := self.client.ask(*words), str) and said.startswith("-MOVED"):
-            self.client = Client(int(said.rsplit(":", 1)[1]))
+        while isinstance(said := self.client(*words), str) and said.startswith("-MOVED"):
+            self.client = Player(int(said.rsplit(":", 1)[1]))
         return said
 
 
