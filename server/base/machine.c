@@ -138,7 +138,8 @@ struct machine_memory machine_memory(const char *root)
 
 uint64_t machine_memory_for_cache(const struct machine_memory *memory)
 {
-    /* for everything except the cache: see docs/MEMORY.md */
+    /* for everything except the cache (docs/MEMORY.md), and the code of libraries, which the system can drop
+     */
     const uint64_t beside = 40 * 1024 * 1024;
     uint64_t part = memory->group / 8 > beside ? memory->group / 8 : beside;
 

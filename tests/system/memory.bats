@@ -42,10 +42,10 @@ fill()
     python3 -B "$BATS_TEST_DIRNAME/memory/unread.py" "$PORT"
 }
 
-# The process may take up to 40 MB more than maxmemory.
+# The process may take up to 48 MB more than maxmemory.
 rss_within()
 {
-    sanitized || [ "$(rss_kb)" -le $(($1 * 1024 + 40000)) ] || {
+    sanitized || [ "$(rss_kb)" -le $(($1 * 1024 + 48000)) ] || {
         echo "resident: $(rss_kb) kB with maxmemory ${1}mb" >&2
         return 1
     }
@@ -171,7 +171,7 @@ store_within()
 # Checks the highest memory of the process since its start.
 peak_within()
 {
-    sanitized || [ "$(awk '/^VmHWM:/ { print $2 }' "/proc/$PID/status")" -le $(($1 * 1024 + 40000)) ] || {
+    sanitized || [ "$(awk '/^VmHWM:/ { print $2 }' "/proc/$PID/status")" -le $(($1 * 1024 + 48000)) ] || {
         grep VmHWM "/proc/$PID/status" >&2
         return 1
     }

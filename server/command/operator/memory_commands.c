@@ -131,7 +131,7 @@ enum {
     FULL_PERCENT = 95,
     HEAP_PERCENT = 25,
     /* how much memory a process may use beyond maxmemory; docs/MEMORY.md promises this limit */
-    ABOVE_BYTES = 40 << 20,
+    ABOVE_BYTES = 48 << 20,
 };
 
 static void describe_full(struct exec *x, uint64_t evicted, struct out *text)

@@ -10,7 +10,7 @@
 enum {
     NEVER_STOPPED_BYTES = 2 << 20,
     LARGE_BYTES = 4 << 20,
-    BEYOND_BYTES = 36 << 20, /* the manual's constant, less the steps that other workers take meanwhile */
+    BEYOND_BYTES = 44 << 20, /* the manual's constant, less the steps that other workers take meanwhile */
 };
 
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)

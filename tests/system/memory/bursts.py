@@ -17,7 +17,7 @@ from lib.resp import encode, encode_all  # noqa: E402
 from lib.servers import Cluster, Corral  # noqa: E402
 from lib.waiting import until  # noqa: E402
 
-MAXMEMORY_MB, CONSTANT_MB, CLIENTS = 64, 40, 40
+MAXMEMORY_MB, CONSTANT_MB, CLIENTS = 64, 48, 40
 OPTIONS = ("--maxmemory", f"{MAXMEMORY_MB}mb", "--threads", 2, "--pack", "no", "--self-check", "yes")
 IS_SANITIZED = sys.argv[2] == "yes"
 KEYS = [f"part:{n}" for n in range(200)]
