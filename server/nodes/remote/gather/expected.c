@@ -4,14 +4,18 @@
 
 #include "protocol/cut.h"
 #include "protocol/peer.h"
+#include "server/core/changes.h"
 #include "server/core/state.h"
 #include "server/command/handlers.h"
+#include "server/filter/change_times.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/gather/gather.h"
 
 /* In a TRANSACTION frame, the parts about watched keys begin with this word. */
 static const char word[] = "watched";
+
+enum { STAMP_MS = 5 * 60 * 1000 /* for so long after a stamp, this node notes the times of changes */ };
 
 /* ---- hashes ---- */
 
@@ -46,7 +50,45 @@ static struct expected_mark hash_here(struct exec *x, struct slice name)
     return mark;
 }
 
-/* ---- missing keys without a number ---- */
+/* ---- keys without a number ---- */
+
+static bool exists(struct exec *x, const struct key *key)
+{
+    struct store_edit edit;
+    bool is_there;
+
+    store_edit_begin(x->store, x->local, key, x->now, &edit);
+    is_there = edit.found && state_exists(edit.state);
+    store_edit_end(&edit);
+    return is_there;
+}
+
+/* A stamp takes the place of the hash: 8 process   8 time, whose lowest bit says if the key existed. The
+ * table of changes does not show that a key has expired, or was dropped with its group. */
+static struct expected_mark stamp_here(struct exec *x, const struct key *key)
+{
+    struct expected_mark mark = {0};
+    uint64_t time;
+
+    changes_note_times(x->server, after(x->steady, (span){STAMP_MS}));
+    time = (uint64_t)clock_ticks_ns() << 1;
+    number_put(number_put(mark.hash, joint_keys_process(x->server->joint_keys), 8), time | exists(x, key), 8);
+    return mark;
+}
+
+static bool is_own_stamp(const struct exec *x, const struct expected_mark *mark)
+{
+    return number_get(mark->hash, 8) == joint_keys_process(x->server->joint_keys);
+}
+
+static bool stamp_holds(struct exec *x, struct slice name, const struct expected_mark *mark)
+{
+    struct key key = store_key_in(x->store, x->db, name);
+    uint64_t time = number_get(mark->hash + 8, 8);
+
+    return exists(x, &key) == (time & 1) &&
+           change_times_last_ns(x->server->change_times, key.hash) < (int64_t)(time >> 1);
+}
 
 /* Granule 0 belongs to the joint node, which may have borrowed the key. */
 static uint32_t holder_changes(const struct exec *x, struct slice name)
@@ -62,13 +104,10 @@ static bool expect(struct exec *x, struct slice name, struct expected_mark mark)
     return transaction_expect(x, name, mark);
 }
 
-/* Such a key looks unchanged if it was stored, and then lost with its holder. */
+/* Such a key looks unchanged if it was stored at another holder, and then deleted or lost. */
 static bool may_hide_lost_write(const struct exec *x, const struct expected *e)
 {
-    static const struct expected_mark missing;
-
     return x->asked == NULL && e->mark.cas == 0 &&
-           memcmp(e->mark.hash, missing.hash, sizeof missing.hash) == 0 &&
            e->mark.moves != holder_changes(x, (struct slice){e->name, e->len});
 }
 
@@ -84,7 +123,7 @@ static struct expected_mark mark_here(struct exec *x, struct slice name)
     store_edit_begin(x->store, x->local, &key, x->now, &edit);
     mark.cas = watch_cas(&edit);
     store_edit_end(&edit);
-    return mark;
+    return mark.cas != 0 ? mark : stamp_here(x, &key);
 }
 
 /* Returns true if the key still has this number. An invalidated item keeps it, although the key is gone. */
@@ -100,21 +139,29 @@ static bool has_cas(struct exec *x, struct slice name, uint64_t cas)
     return status == PEEK_HIT && peek.cas == cas && !(peek.state & ITEM_STALE);
 }
 
+/* The stamp of another process is no hash of any value. */
+static bool is_unchanged(struct exec *x, const struct expected *e)
+{
+    struct slice name = {e->name, e->len};
+    struct expected_mark mark;
+
+    if (e->mark.cas != 0)
+        return has_cas(x, name, e->mark.cas);
+    if (may_hide_lost_write(x, e))
+        return false;
+    if (is_own_stamp(x, &e->mark))
+        return stamp_holds(x, name, &e->mark);
+    mark = hash_here(x, name);
+    return memcmp(mark.hash, e->mark.hash, sizeof mark.hash) == 0;
+}
+
 bool expected_holds(struct exec *x, const struct transaction *t)
 {
-    for (const struct expected *e = t->expected; e != NULL; e = e->next) {
-        struct slice name = {e->name, e->len};
-        struct expected_mark mark;
+    const struct expected *e = t->expected;
 
-        if (e->mark.cas != 0 && has_cas(x, name, e->mark.cas))
-            continue;
-        if (e->mark.cas != 0 || may_hide_lost_write(x, e))
-            return false;
-        mark = hash_here(x, name);
-        if (memcmp(mark.hash, e->mark.hash, sizeof mark.hash) != 0)
-            return false;
-    }
-    return true;
+    while (e != NULL && is_unchanged(x, e))
+        e = e->next;
+    return e == NULL;
 }
 
 /* ---- WATCH ---- */

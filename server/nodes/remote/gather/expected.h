@@ -9,9 +9,10 @@
  * lost, for example because WATCH was too long ago, EXEC fails although the key has not changed. A new expiry
  * by a memcached client does not count as a change, because memcached does not change the number.
  *
- * Nodes also exchange hashes of the values, and use them if a full node has no room for a number. Then EXEC
- * does not notice a value that has changed and changed back. A crash can undo a change, too. So a missing key
- * without a number counts as changed if the client's node has seen its holder change. */
+ * If a full node has no room for a number, it sends a *stamp* with its time, and EXEC compares this with the
+ * time of the key's last change (filter/change_times.h). At any other node, EXEC fails. It has then borrowed
+ * the key, so the next attempt can succeed. A node of 0.4.0 sends a hash of the value instead. A key without
+ * a number also counts as changed if the client's node has seen its holder change. */
 #ifndef CORRAL_EXPECTED_H
 #define CORRAL_EXPECTED_H
 
