@@ -14,26 +14,38 @@
 
 /* ---- existence ---- */
 
+static inline bool delete_one(struct exec *x, const struct key *key)
+{
+    struct store_edit edit;
+    bool existed;
+
+    store_edit_begin(x->store, x->local, key, x->now, &edit);
+    existed = edit_exists(&edit);
+    existed &= delete_key(x, &edit, DELETE_BY_RULE);
+    store_edit_end(&edit);
+    return existed;
+}
+
 /* DEL and UNLINK do the same, because there is no work to postpone: the last user of a large value frees it,
  * and small values are never freed one by one. */
 void cmd_del(struct exec *x, struct request *rq)
 {
     struct key keys[KEYS_AT_ONCE];
-    struct store_edit edit;
     int64_t dropped = 0;
-    bool began = false, exists;
+    bool began;
 
-    if (rq->argc > 2 && !command_begin_group(x, rq, 1, &began))
+    if (rq->argc == 2) { /* its batch has prefetched the key */
+        keys[0] = exec_key(x, rq, 1);
+        reply_integer(x, delete_one(x, &keys[0]));
+        return;
+    }
+    if (!command_begin_group(x, rq, 1, &began))
         return;
     for (uint32_t i = 1; i < rq->argc;) {
         uint32_t n = fetch_keys(x, rq, i, 1, keys);
 
-        for (uint32_t k = 0; k < n; k++) {
-            store_edit_begin(x->store, x->local, &keys[k], x->now, &edit);
-            exists = edit_exists(&edit);
-            dropped += delete_key(x, &edit, DELETE_BY_RULE) && exists;
-            store_edit_end(&edit);
-        }
+        for (uint32_t k = 0; k < n; k++)
+            dropped += delete_one(x, &keys[k]);
         i += n;
     }
     if (began)
@@ -72,7 +84,15 @@ static bool count_touched(struct exec *x, const struct request *rq, struct read_
 
 void cmd_exists(struct exec *x, struct request *rq)
 {
-    read_at_one_moment(x, rq, count_existing);
+    struct store_peek found;
+    struct key key;
+
+    if (rq->argc > 2) {
+        read_at_one_moment(x, rq, count_existing);
+        return;
+    }
+    key = exec_key(x, rq, 1);
+    reply_integer(x, look_at_key(x, &key, false, &found));
 }
 
 void cmd_touch(struct exec *x, struct request *rq)

@@ -262,13 +262,14 @@ static void await_earlier_writes(struct exec *x, const struct command *command, 
  * MGET and DEL, and those that may wait, isolate themselves. */
 static bool combines_keys(const struct exec *x, const struct command *command, const struct request *rq)
 {
-    return (command->flags & (CMD_READONLY | CMD_WRITE)) && !(command->flags & CMD_BLOCKING) &&
-           command->asks == ASK_BY_KEYS && x->server->workers_len > 1 &&
-           keys_count(command_keys(command, rq)) > 1 && used_keys_are_named(command, rq);
+    return (command->flags & (CMD_READONLY | CMD_WRITE)) &&
+           !(command->flags & (CMD_BLOCKING | CMD_NOSCRIPT)) && command->asks == ASK_BY_KEYS &&
+           x->server->workers_len > 1 && keys_count(command_keys(command, rq)) > 1 &&
+           used_keys_are_named(command, rq);
 }
 
 static void __attribute__((noinline))
-run_specially(struct exec *x, const struct command *command, struct request *rq)
+run_atomically(struct exec *x, const struct command *command, struct request *rq)
 {
     if (x->alone || !((command->flags & CMD_EXCLUSIVE) || combines_keys(x, command, rq))) {
         admission_call(x, command, rq);
@@ -278,6 +279,15 @@ run_specially(struct exec *x, const struct command *command, struct request *rq)
         own_writes_end(x->local);
         command_end_alone(x);
     }
+}
+
+static void __attribute__((noinline))
+run_specially(struct exec *x, const struct command *command, struct request *rq)
+{
+    if (!(command->flags & (CMD_EXCLUSIVE | CMD_MOVABLE_KEYS)) && command->last_key == command->first_key)
+        admission_call(x, command, rq);
+    else
+        run_atomically(x, command, rq);
     if (protect_on(x))
         probes_note(x, command, rq);
     if ((command->flags & CMD_WRITE) && receipts_are_open(&x->server->receipts))
@@ -290,7 +300,7 @@ static inline void run_handler(struct exec *x, const struct command *command, st
                                       CMD_MOVABLE_KEYS);
 
     if (kind == CMD_ASKS_LATE || kind == (CMD_WRITE | CMD_DENYOOM) ||
-        (kind == 0 && command->last_key == command->first_key && !protect_on(x)))
+        (kind == 0 && (command->last_key == command->first_key || rq->argc == 2) && !protect_on(x)))
         command->handler(x, rq); /* like GET, SET or TTL */
     else
         run_specially(x, command, rq);

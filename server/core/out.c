@@ -276,7 +276,7 @@ void out_advance(struct out *out, size_t n)
     }
 }
 
-void out_clear(struct out *out, size_t keep)
+static void __attribute__((noinline)) release(struct out *out, size_t keep)
 {
     forget_pins(out);
     if (out->failed || out->cap > keep)
@@ -286,10 +286,16 @@ void out_clear(struct out *out, size_t keep)
         out->pins = NULL;
         out->pins_cap = 0;
     }
+    out->failed = false;
+}
+
+void out_clear(struct out *out, size_t keep)
+{
     out->len = 0;
     out->sent = 0;
-    out->failed = false;
     out->over = false;
+    if (out->pins_cap != 0 || out->failed || out->cap > keep)
+        release(out, keep);
 }
 
 void out_append_spent(struct out *out, struct slice bytes, struct spent_pages *spent)

@@ -149,20 +149,13 @@ static size_t reply_bytes(const struct conn *c)
            (c->withheld != NULL ? withheld_bytes(c) : 0);
 }
 
-void conn_account(struct conn *c)
+static void __attribute__((noinline)) account(struct conn *c, size_t owned, size_t blob)
 {
     enum { LARGE = 1 << 20 };
     struct worker *w = c->worker;
+    size_t values, client_memory;
     bool lets_go;
-    size_t blob, owned = all_held(c, &blob), values, client_memory;
 
-    if (atomic_load_explicit(&c->session.bytes_out, memory_order_relaxed) - c->socket.sent >=
-            SOCKET_CHECK_BYTES &&
-        c->socket.check_ms == 0)
-        socket_memory_watch(c);
-    if (owned == 0 && c->client_memory.class == 0 && c->begun_ms == 0 &&
-        (c->backpressure.counted | c->backpressure.keys) == 0)
-        return; /* uses no memory, which is the usual case */
     backpressure_account(c, reply_bytes(c));
     overload_exempt(c, exempt_bytes(c, owned));
     values = all_values_held(c);
@@ -180,6 +173,20 @@ void conn_account(struct conn *c)
     c->owned_blob = blob;
     if (lets_go)
         allow_next(w);
+}
+
+void conn_account(struct conn *c)
+{
+    size_t blob, owned;
+
+    if (atomic_load_explicit(&c->session.bytes_out, memory_order_relaxed) - c->socket.sent >=
+            SOCKET_CHECK_BYTES &&
+        c->socket.check_ms == 0)
+        socket_memory_watch(c);
+    owned = all_held(c, &blob);
+    if (owned != 0 || c->client_memory.class != 0 || c->begun_ms != 0 ||
+        (c->backpressure.counted | c->backpressure.keys) != 0)
+        account(c, owned, blob); /* usually, it uses no memory */
 }
 
 /* ---- memory in the kernel: socket_memory.h ---- */

@@ -26,8 +26,11 @@ static struct read_mark mark_of(struct shard *s, uint64_t hash)
 
 void read_set_note(struct read_set *set, const struct store *store, const struct key *keys, uint32_t count)
 {
-    for (uint32_t i = 0; i < count; i++)
-        set->marks[set->len++] = mark_of(shard_of(store, keys[i].hash), keys[i].hash);
+    struct read_mark *mark = set->marks + set->len;
+
+    set->len += count;
+    for (const struct key *key = keys; key < keys + count; key++)
+        *mark++ = mark_of(shard_of(store, key->hash), key->hash);
 }
 
 bool read_set_end(struct read_set *set)

@@ -447,7 +447,7 @@ static int call(lua_State *lua, bool raises)
         interpreter_end(lua, i, i->run.ends);
     if (wrong == NULL && (wrong = refusal(i, &rq, &command, room)) == NULL) {
         if (i->run.x->session->parked == PARK_NOT &&
-            lend_script_writes(i->run.x, command, &rq, i->run.restarts))
+            (i->worker->links == NULL || lend_script_writes(i->run.x, command, &rq, i->run.restarts)))
             perform(i, command, &rq);
         if (i->run.x->session->parked != PARK_NOT)
             interpreter_end(lua, i, "ERR the script waits");

@@ -191,7 +191,7 @@ static struct interpreter *interpreter_new(struct worker *w)
     return i;
 }
 
-static struct interpreter *current_interpreter(struct worker *w)
+static inline struct interpreter *current_interpreter(struct worker *w)
 {
     if (w->interpreter != NULL && w->interpreter->age != scripts_age(w->server))
         interpreter_free(&w->interpreter);
@@ -634,7 +634,8 @@ static void reply_result(struct interpreter *i, struct exec *x)
 {
     size_t mark = out_mark(x->out);
 
-    out_clear(&i->reply, TOLD_BYTES); /* a long result may need this memory */
+    if (i->reply.cap > TOLD_BYTES || i->reply.pins_len > 0)
+        out_clear(&i->reply, TOLD_BYTES); /* a long result may need this memory */
     lua_settop(i->thread, 1);
     if (!lua_istable(i->thread, 1)) { /* such a reply needs no memory in Lua */
         value_reply(i->thread, x, i->run.resp);
@@ -732,14 +733,14 @@ static bool begin_alone(const struct interpreter *i, struct exec *x, const struc
     const struct command *command;
     bool is_simple;
 
-    if (call == NULL)
+    if (call == NULL || (x->server->workers_len == 1 && x->worker->links == NULL))
         return command_begin_alone(x);
     command = command_find(call->rq->argv[0]);
     is_simple = i->run.keeps_to_keys && !may_wait_for_node(x, command, call->rq);
     if (!command_begin_alone_for(x, command, call->rq, is_simple ? REACH_OWN_KEYS : REACH_ANY_KEYS))
         return false;
     /* Other scripts decide at their first write whether they may write, but a function cannot start again. */
-    if (i->run.keeps_to_keys ||
+    if (i->run.keeps_to_keys || x->worker->links == NULL ||
         (joint_script_may_begin(x) && (i->run.restarts || i->run.read_only || joint_script_may_write(x))))
         return true;
     command_end_alone(x);
@@ -749,6 +750,8 @@ static bool begin_alone(const struct interpreter *i, struct exec *x, const struc
 /* Returns where the undo of the script is: in `own`, in its transaction, or nowhere. */
 static struct undo **begin_undo(const struct run *run, struct exec *x, struct undo **own)
 {
+    if (x->worker->links == NULL)
+        return NULL;
     if (run->within_exec)
         return x->session->transaction != NULL ? &x->session->transaction->undo : NULL;
     if (run->keeps_to_keys)
@@ -781,8 +784,9 @@ static void run_on(struct interpreter *i, struct exec *x, const struct script_ca
     status = lua_resume(i->thread, i->run.args);
     i->run.args = 0;
     i->limit = 0;
-    undo_end(x, &undo);
-    if (call != NULL && status == 0 && i->run.used.some)
+    if (undo != NULL)
+        undo_end(x, &undo);
+    if (i->run.used.some && status == 0 && call != NULL)
         *i->run.was_of_one_slot = !i->run.used.many_slots;
     /* the script waits for a fill or for another node, so it will start again from the beginning */
     if (x->session->parked != PARK_NOT) {
