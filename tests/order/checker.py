@@ -16,7 +16,7 @@ from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 
-from .history import Access, Anomaly, Outcome, Request, Step
+from .history import Access, Anomaly, Outcome, Periods, Request, Step, overlaps
 from .precedence import Precedence
 
 START = 0  # the number of the request that stands for the empty start
@@ -26,11 +26,11 @@ SAME_CONNECTION, REAL_TIME = "was sent on the same connection before", "ended be
 Choice = tuple[str, int, int, int]  # a key, the writer of a value, its reader, and a rival
 
 
-def check(history: Iterable[Request], misses_are_legal: bool = False) -> list[Anomaly]:
+def check(history: Iterable[Request], losses: Periods = ()) -> list[Anomaly]:
     """Returns at most one anomaly for each request. The requests of each connection must be in the order of sending.
 
-    All keys begin empty. Set `misses_are_legal` if eviction, expiry or faults may remove keys."""
-    return Checker(list(history), misses_are_legal).run()
+    All keys begin empty. During `losses`, eviction, expiry or faults may remove those that have been written."""
+    return Checker(list(history), losses).run()
 
 
 def last_writes(request: Request) -> dict[str, int | None]:
@@ -83,12 +83,12 @@ class Writers:
 
 
 class Checker:
-    def __init__(self, history: list[Request], misses_are_legal: bool) -> None:
+    def __init__(self, history: list[Request], losses: Periods) -> None:
         sent = [Request("start", -math.inf, -math.inf, ()), *effective(history)]
         by_end = sorted(range(len(sent)), key=lambda i: sent[i].end)
         self.requests = [sent[i] for i in by_end]
         self.sent_at = by_end  # each request's place in the order of sending
-        self.history, self.misses_are_legal = history, misses_are_legal
+        self.history, self.losses = history, losses
         self.graph = Precedence([request.begin for request in self.requests], [request.end for request in self.requests])
         self.writers: dict[str, Writers] = defaultdict(Writers)
         for number in sorted(range(len(sent)), key=lambda n: self.requests[n].begin):
@@ -130,16 +130,18 @@ class Checker:
         """Applies rule 2. Returns the key, the writer's position and the reader of each read, and the misses to judge."""
         reads, misses, strays = [], [], []
         doubtful: dict[str, float] = {}  # from this time on, a delete with an unknown outcome explains every miss
+        in_use: dict[str, float] = {}  # a write that has failed may delete the old value, so it counts, too
         for request in self.history:
-            for key, value in last_writes(request).items() if request.outcome is Outcome.UNKNOWN else ():
-                if value is None:
+            for key, value in last_writes(request).items():
+                in_use[key] = min(in_use.get(key, math.inf), request.begin)
+                if value is None and request.outcome is Outcome.UNKNOWN:
                     doubtful[key] = min(doubtful.get(key, math.inf), request.begin)
         for reader, request in enumerate(self.requests):
             own: dict[str, int | None] = {}
             for writes, key, value in request.accesses:
                 if writes:
                     own[key] = value
-                elif value is None and self.misses_are_legal:
+                elif value is None and overlaps(self.losses, in_use.get(key, math.inf), request.end):
                     continue
                 elif key in own:
                     if own[key] != value:

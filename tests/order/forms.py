@@ -6,7 +6,7 @@ from typing import Any, NamedTuple
 from .history import Access
 
 DIGITS = 12  # A value is a number, followed by padding.
-TTL_S = 86400  # longer than any run
+TTL_S = 100 * 86400  # longer than any run, even a simulated one
 Words = tuple[object, ...]
 
 

@@ -1,6 +1,13 @@
 """history.py - what clients record, and what the checker reports about it."""
+from collections.abc import Sequence
 from enum import Enum
 from typing import NamedTuple
+
+Periods = Sequence[tuple[float, float]]  # begins and ends
+
+
+def overlaps(periods: Periods, begin: float, end: float) -> bool:
+    return any(first <= end and begin <= last for first, last in periods)
 
 
 class Outcome(Enum):

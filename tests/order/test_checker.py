@@ -5,6 +5,7 @@ import unittest
 from collections.abc import Iterable
 
 from .checker import check
+from .faults import relaxed
 from .history import Access, Outcome, Request
 
 DATA, CONNECTION, TIME = "a cycle of reads and writes", "a cycle with the order of a connection", "a cycle with real time"
@@ -85,8 +86,20 @@ class Planted(unittest.TestCase):
         self.accepts("a 0 2 x=", "c 2 3 x=1", "b 4 5 x?")
 
     def test_legal_misses_excuse_no_stale_value(self) -> None:
-        self.assertEqual(check(parse("a 0 1 x=1", "b 2 3 x?"), misses_are_legal=True), [])
-        self.assertEqual(len(check(parse("a 0 1 x=1", "a 2 3 x=", "b 4 5 x?1"), misses_are_legal=True)), 1)
+        for loss, anomalies in ((0, 1), 1), ((3, 4), 0), ((7, 8), 1):
+            self.assertEqual(len(check(parse("a 2 3 x=1", "b 5 6 x?"), [loss])), anomalies, loss)
+        self.assertEqual(len(check(parse("a 0 1 x=1", "a 2 3 x=", "b 4 5 x?1"), [(0, 9)])), 1)
+
+    def test_faults_excuse_only_halves_of_scripts_and_lost_noreply(self) -> None:
+        def count(form: str, fault: tuple[int, int], write: str) -> int:
+            history = parse("a 0 1 x=1 y=1", write, "b 4 5 x?2 y?1" if "x" in write else "b 4 5 y?1")
+            return len(check(relaxed([history[0], history[1]._replace(form=form), history[2]], [fault]), [fault]))
+
+        half, lost = "a 2 3 x=2 y=2 unknown", "a 2 3 y=2"
+        self.assertEqual([count("undeclared", (3, 4), half), count("noreply", (3, 4), lost)], [0, 0])
+        self.assertEqual([count("undeclared", (4, 5), half), count("noreply", (4, 5), lost)], [1, 1])
+        self.assertEqual([count(form, (3, 4), half) for form in ("script", "multi", "multi-key")], [1, 1, 1])
+        self.assertEqual(count("undeclared", (3, 4), "a 2 3 x=2 y=2"), 1)
 
     def test_unknown_outcome(self) -> None:
         self.accepts("a 0 1 x=1", "a 2 3 x=2 unknown", "a 4 5 x?1")

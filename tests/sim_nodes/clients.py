@@ -18,6 +18,7 @@ from key_scans import KeyScans
 from last_copies import LastCopies
 from locks import Locks
 from news import News
+from orders import Orders
 from pipelines import Pipelines
 from protection import Protection
 from pushes import Pushes
@@ -37,7 +38,7 @@ from writes import Writes
 WORKLOADS = {workload.NAME: workload for workload in (
     Values, Counters, Jobs, Tracking, Scans, Wholes, Fates, Resting, Herds, Watches, KeyScans, Rules, Errands,
     Groups, Giants, Quitters, News, Copies, Durables, Sessions, Locks, Protection, Bystanders, Writes, LastCopies, Sentinels,
-    Pushes, Impatient, Snapshots, Deleters, Pipelines, Admins, Crowds, Accounts)}
+    Pushes, Impatient, Snapshots, Deleters, Pipelines, Admins, Crowds, Accounts, Orders)}
 # Only for the seeds about kept keys, or with an option or a step of their own
 SPECIAL = ["durables", "sessions", "locks", "protection", "bystanders", "writes", "last_copies", "sentinels",
-           "impatient", "snapshots", "deleters", "pipelines", "admins", "crowds", "accounts"]
+           "impatient", "snapshots", "deleters", "pipelines", "admins", "crowds", "accounts", "orders"]

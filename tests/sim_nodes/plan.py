@@ -32,7 +32,7 @@ OPTIONS = {
     "cluster-secret-file": (0.15, [SECRET_FILE]),
     "notify-keyspace-events": (0.1, ["KEA"]),
 }
-KEPT = "plain:* {near}* far* pair:* value:* whole:* fate:kept:* resting:* watched:* listed:* giant:* quit:*"
+KEPT = "plain:* {near}* far* pair:* value:* whole:* fate:kept:* resting:* watched:* listed:* giant:* quit:* order:kept:*"
 LONE_FAULTS = 0.6  # the share of the suitable seeds that end with the step `lone_fault`
 VOLATILE = 0.15  # the share of the seeds without another policy that have a volatile- one
 ARBITERS = 0.15  # the share of the larger clusters in which a voter has the weight 0

@@ -7,6 +7,7 @@ import deleters
 import illness_steps  # noqa: F401
 import limits
 import locks
+import orders
 import sentinels
 import snapshots
 import sessions
@@ -34,6 +35,7 @@ def plan_of(seed):
     admins.switch_on(plan, may_add_step=type(plan) is Plan)
     limits.switch_on(plan)
     accounts.switch_on(plan)
+    orders.switch_on(plan)
     return plan
 
 

@@ -21,3 +21,9 @@ setup() { load helper; }
 @test "the judge of the order finds nothing in a node with four threads" {
     "$CORRAL_ROOT/tests/order/judge" --threads 4 --forms multi-key+pipeline all --requests 10000 3>&-
 }
+
+# bats test_tags=extended,alone
+@test "the judge of the order finds nothing in a cluster whose nodes stop and join" {
+    "$CORRAL_ROOT/tests/order/judge" --nodes 4 --threads 2 --forms all --steps restart --requests 10000 -- \
+        --cluster-forward-timeout 10000 --cluster-hold-ms 10000 3>&-
+}

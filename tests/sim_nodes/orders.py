@@ -1,0 +1,87 @@
+"""orders.py - clients that race for a few keys in every form of request. The checker of tests/order judges them."""
+import itertools
+import math
+import random
+import sys
+from pathlib import Path
+
+import machine
+from caller import CLIENT_TIMEOUT, RETRY
+from cluster import MEMCACHE_PORT
+from history import Violation
+from machine import now
+from workload import PORT, Workload
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
+from order.checker import check  # noqa: E402
+from order.faults import needless, relaxed  # noqa: E402
+from order.forms import Maker  # noqa: E402
+from order.recorder import Connection, Recorder, all_forms  # noqa: E402
+
+CLIENTS, KEYS, DEPTH = 4, 4, 6
+STEPS = 4    # of each client in a burst
+PAUSE = 0.6  # seconds at most between two bursts
+SHARE = 0.3  # of the seeds
+
+
+def switch_on(plan):
+    """This choice has its own random numbers, so it changes nothing else in the plan."""
+    if not plan.has_journal and random.Random("orders: %d" % plan.seed).random() < SHARE:
+        plan.clients.append(Orders.NAME)
+
+
+class Orders(Workload):
+    """Clients race only if they send at the same moment, so they do this in bursts. Most bursts take new keys, because the
+    joint node would soon have the old ones."""
+    NAME = "orders"
+
+    def __init__(self, *scene, has_all_forms=False):
+        super().__init__(*scene)
+        self.plan, self.rng = self.weather.plan, random.Random("orders %d" % self.seed)
+        forms = all_forms(is_cluster=len(self.hosts) > 1)
+        self.forms = forms if has_all_forms or self.rng.random() < 0.5 else self.rng.sample(forms, 3)
+        self.prefix, self.numbers = self.rng.choice(["order:kept:", "order:"]), itertools.count()
+        self.recorders = [Recorder(Maker(random.Random(self.rng.random()), itertools.count(n, CLIENTS), 0), self.connect, now)
+                          for n in range(CLIENTS)]
+        self.run(self.play)
+
+    def connect(self, is_memcached):
+        while True:
+            try:
+                socket = machine.connect((host := self.rng.choice(self.hosts), MEMCACHE_PORT if is_memcached else PORT),
+                                         CLIENT_TIMEOUT)
+                return Connection("connection %d to %s" % (next(self.numbers), host), socket, socket.makefile("rb"))
+            except OSError:
+                machine.sleep(RETRY)
+
+    def play(self):
+        """A client that still waits for a frozen node misses the burst."""
+        series, busy = 0, set()
+        while not self.over.wait(self.rng.uniform(0, PAUSE)):
+            series += self.rng.random() < 0.6
+            keys = ["%s%d:%d" % (self.prefix, series, n) for n in range(KEYS)]
+            for recorder in self.recorders:
+                if recorder not in busy:
+                    busy.add(recorder)
+                    self.run(self.burst, recorder, keys, busy)
+
+    def burst(self, recorder, keys, busy):
+        for _ in range(STEPS):
+            recorder.step(self.forms, keys, DEPTH)
+        busy.remove(recorder)
+
+    def violations(self, _):
+        weather, always = self.weather, [(0, math.inf)]
+        losses = always if self.plan.may_evict(self.prefix) else weather.faulty
+        history = [request for recorder in self.recorders for request in recorder.history]
+        errors = [(request, text) for recorder in self.recorders for request, text in recorder.errors]
+        self.errors.update(text for _, text in errors)
+        if self.plan.is_full:  # a write with noreply gets no error if there is no room
+            history = [one for request in history
+                       for one in (relaxed([request], always) if request.form == "noreply" else [request])]
+            errors = [(request, text) for request, text in errors if "memory" not in text.lower()]
+        return ([Violation(str(anomaly), anomaly.kind, []) for anomaly in check(relaxed(history, weather.faulty), losses)] +
+                [Violation("%s: %s" % error, "an error without a fault", []) for error in needless(errors, weather.faulty)])
+
+    def summary(self):
+        return "%d requests in the forms %s" % (sum(len(recorder.history) for recorder in self.recorders), ", ".join(self.forms))
