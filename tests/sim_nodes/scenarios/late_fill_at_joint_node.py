@@ -41,7 +41,7 @@ def readers_wait(s, home, entry):
     sleep(0.02)
     last_read = s.meanwhile(lambda: s.ask(entry, "GET", load.key))
     sleep(0.02)
-    load.finish()
+    load.fill()
     assert (read(), last_read()) == ("row", None), entry  # the last one reloads
 
 

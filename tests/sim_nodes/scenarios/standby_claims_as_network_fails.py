@@ -20,6 +20,6 @@ def play(s):
             sleep(0.7)
             ends_last.enter_context(s.cut([third]))
             sleep(6)
-        s.until(lambda: s.nodes.ask(holder, "GET", keys[0]) == "cached", 0.45)
+        s.until(lambda: s.nodes.ask(holder, "GET", keys[0]) == "cached", 1)  # it needs a new link to catch up with settings
     s.until_agreed()
     assert s.read(holder, keys) == ["cached"] * len(keys)
