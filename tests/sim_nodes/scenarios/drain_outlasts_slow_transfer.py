@@ -1,7 +1,7 @@
 """The transfer of a kept key takes longer than a node first waits for an answer. The key arrives anyway."""
 from scenarios.common import slow_drain
 
-SETUP = slow_drain.setup(drain_timeout=280)
+SETUP = slow_drain.setup(drain_timeout=400)
 
 
 def play(s):

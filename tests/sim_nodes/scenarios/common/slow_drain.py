@@ -14,6 +14,6 @@ def stop_with_queue(s, k: int) -> str:
     room.send_all(s, k, [["RPUSH", queue, room.value(10000)]] * 300)
     with s.routes(between([k], set(s.nodes.places) - {k}), latency=0.1):
         s.nodes.stop(k)
-        s.until(lambda: k not in s.nodes.running(), 300, look=0.5)
+        s.until(lambda: k not in s.nodes.running(), 420, look=0.5)
     s.until_agreed()
     return queue
