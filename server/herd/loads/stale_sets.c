@@ -81,6 +81,8 @@ static void apply_drop(struct row *r, const struct fetching_by *by)
     bool has_new_miss = r->len > 0 && !fetching_was_dropped(by, r->sent[r->len - 1].drops);
 
     end_round(r, by->now);
+    for (unsigned i = 0; i < r->len; i++) /* the row may move to a node that has never seen this drop */
+        r->sent[i].fresh &= !fetching_was_dropped(by, r->sent[i].drops);
     overtake(&r->stale, by->store != NULL ? store_drop_time(by->store, by->dropped) : by->now, true);
     r->stale.mixed = has_new_miss;
     r->stale.dropped = (uint32_t)by->dropped;

@@ -16,6 +16,6 @@ def play(s):
         s.until_agreed()
         assert set(s.read(k, KEYS)) == {"v"}
         if k < 3:
-            s.until(lambda: " with consistency available" in s.nodes.figures(k).get("advice", ""), look=0.1)
+            s.until(lambda: " consistency available, " in s.nodes.figures(k).get("advice", ""), look=0.1)
     s.until(lambda: all_promise(s, "strict"), look=0.1)
     assert set(s.read(1, KEYS)) == {"v"}
