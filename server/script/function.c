@@ -37,6 +37,22 @@ void cmd_fcall_ro(struct exec *x, struct request *rq)
 
 /* ---- FUNCTION ---- */
 
+static bool is_loaded(struct server *server, const struct library *library)
+{
+    struct library **all;
+    size_t n = libraries_all(server, &all);
+    bool is = false;
+
+    for (size_t i = 0; i < n; i++) {
+        is |= slice_equals(all[i]->code, library->code);
+        library_unpin(&all[i]);
+    }
+    free(all);
+    return is;
+}
+
+/* A node that has just joined may get the library from a third node first (news/script_text.h). So only the
+ * client's node refuses to load the same code again. */
 static void function_load(struct exec *x, struct request *rq)
 {
     bool replace = rq->argc == 4 && slice_is(rq->argv[2], "replace");
@@ -48,8 +64,11 @@ static void function_load(struct exec *x, struct request *rq)
         return;
     }
     library = interpreter_library(x, rq->argv[rq->argc - 1], why, sizeof why);
-    if (library != NULL && libraries_add(x->server, &library, 1,
-                                         replace ? LIBRARIES_REPLACE : LIBRARIES_APPEND, why, sizeof why)) {
+    if (library != NULL && x->asked != NULL && is_loaded(x->server, library)) {
+        reply_text(x, library->name);
+    } else if (library != NULL &&
+               libraries_add(x->server, &library, 1, replace ? LIBRARIES_REPLACE : LIBRARIES_APPEND, why,
+                             sizeof why)) {
         journal_libraries_changed(x);
         reply_text(x, library->name);
     } else if (why[0] != '\0') {

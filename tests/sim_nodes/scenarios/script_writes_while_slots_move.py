@@ -5,7 +5,7 @@ from machine import sleep
 from scenarios.common.scripts import FORMS, first_run, result
 
 SETUP = {"workers": 2, "spares": 1, "latency": 0.002, "options": {"cluster-handover-rate": "256kb"}}
-SCHEDULES = 3
+SCHEDULES = 6
 KEYS = ["key:%d" % n for n in range(600)]
 LISTS = "local n = redis.call('INCR', KEYS[1]) return {n, #redis.call('KEYS', 'key:*')}"
 COUNTS = "local n = redis.call('INCR', KEYS[1]) return {n, %d * redis.call('EXISTS', ARGV[1])}" % len(KEYS)
@@ -18,7 +18,7 @@ def run_scripts(s, k, text, done):
         assert result(client, requests) == [n, len(KEYS)], (k, form)
         if done:
             return n
-        sleep(0.02)
+        sleep(0.002)
 
 
 def play(s):
