@@ -395,9 +395,6 @@ static void perform(struct interpreter *i, const struct command *c, struct reque
     x->backing = backing;
     x->out = out;
     x->errors = errors;
-    if (i->run.everywhere != EVERYWHERE_REFUSED && restart_of(&i->run) != RESTART_IMPOSSIBLE &&
-        slice_begins_with((struct slice){i->reply.data, i->reply.len}, slice_of("-CLUSTERDOWN ")))
-        joint_retry_all(x);
 }
 
 static int push_protected(lua_State *lua)

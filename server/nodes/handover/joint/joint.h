@@ -93,8 +93,6 @@ enum joint_bring joint_bring(struct exec *x, const struct command *command, cons
                              enum restart restart, struct read_ahead *ahead);
 /* Like joint_bring(), for a script that is about to ask all other nodes. */
 enum joint_bring joint_connect(struct exec *x, bool restarts);
-/* Call it if a request for all nodes has failed. If slots are moving, the script starts again. */
-void joint_retry_all(struct exec *x);
 /* Like joint_bring(), for keys that this node serves. Their items may still be at the previous node
  * (handover.h).
  */

@@ -465,15 +465,6 @@ enum joint_bring joint_connect(struct exec *x, bool restarts)
     return restarts && start_again(x, (span){JOINT_LOOK_MS}) ? JOINT_STARTS_AGAIN : JOINT_FAILED;
 }
 
-void joint_retry_all(struct exec *x)
-{
-    const struct routes *now = routes_pin_current(x->server);
-
-    if (now != NULL && (now->version != x->worker->routes.routes->version || now->view->moving > 0))
-        (void)waits_for_blocker(x, BLOCKER_MOVES);
-    routes_unpin(&now);
-}
-
 bool joint_script_waits(struct exec *x, const struct command *c, const struct request *rq)
 {
     if (c->asks == ASK_BY_QUEUE && !x->session->redirects && !everywhere_is_all_here(x) &&
