@@ -12,6 +12,7 @@
 #include "server/net/conn.h"
 #include "server/push/event_interest.h"
 #include "server/push/monitor.h"
+#include "server/push/held_messages.h"
 #include "server/push/peer_streams.h"
 #include "server/push/pubsub.h"
 #include "server/push/push.h"
@@ -165,6 +166,10 @@ static void publish(struct exec *x, const struct request *rq, enum pubsub_kind k
     struct peer_counts *peers = visible_peer_counts(x);
     uint64_t elsewhere = peers != NULL ? peer_counts_receivers(peers, (enum count_kind)kind, rq->argv[1]) : 0;
 
+    if (x->alone && held_messages_add(kind, rq->argv[1], rq->argv[2])) {
+        reply_integer(x, (int64_t)(elsewhere + pubsub_receivers(x->server->pubsub, kind, rq->argv[1])));
+        return;
+    }
     /* Send pending invalidations first. A subscriber may react to the message by reading a key that was
      * written before, and must not use an outdated copy. */
     push_flush(x->worker);

@@ -4,11 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/base/check.h"
 #include "server/core/changes.h"
 #include "server/core/state.h"
 #include "server/options/event_classes.h"
 #include "server/push/event_interest.h"
+#include "server/push/held_messages.h"
 #include "server/push/pubsub.h"
 #include "server/store/prompt_expiry.h"
 
@@ -72,19 +72,7 @@ static bool publish(struct server *server, const char *kind, int db, struct slic
     return event_interest_look(server, (struct slice){channel, (size_t)head + name.len}, payload);
 }
 
-/* In the buffer of events_hold(), the key follows. */
-struct held_event {
-    const char *name;
-    size_t key_len;
-    int class;
-    uint8_t db;
-};
-
-/* The store's observer does not get the exec of the thread for every change. */
-static _Thread_local struct out *held_events;
-
-/* Publishes one event, under the name of the key and under that of the event. */
-static void tell(struct server *server, uint8_t db, struct slice key, int class, const char *event)
+void events_tell(struct server *server, uint8_t db, struct slice key, int class, const char *event)
 {
     int classes = classes_of(server);
     bool is_sent = false;
@@ -92,39 +80,15 @@ static void tell(struct server *server, uint8_t db, struct slice key, int class,
     if ((classes & class) == 0)
         return;
     event_interest_note_event(server);
-    if (pubsub_clients(server->pubsub) == 0 && !event_interest_some(server))
+    if ((pubsub_clients(server->pubsub) == 0 && !event_interest_some(server)) ||
+        held_messages_add_event(db, key, class, event))
         return;
-    if (held_events != NULL) {
-        out_append(held_events, &(struct held_event){event, key.len, class, db}, sizeof(struct held_event));
-        out_append(held_events, key.data, key.len);
-        return;
-    }
     if (classes & EVENTS_BY_KEY)
         is_sent = publish(server, "keyspace", client_db(server, db), key, slice_of(event));
     if (classes & EVENTS_BY_NAME)
         is_sent |= publish(server, "keyevent", client_db(server, db), slice_of(event), key);
     if (is_sent)
         receipts_note_key(post_me(), key);
-}
-
-void events_hold(struct out *held)
-{
-    CHECK(held_events == NULL);
-    held_events = held;
-}
-
-void events_release(struct server *server, bool is_undone)
-{
-    struct out *held = held_events;
-    struct held_event e;
-
-    held_events = NULL;
-    for (size_t at = 0; at < out_pending(held); at += sizeof e + e.key_len) {
-        memcpy(&e, held->data + at, sizeof e);
-        if (!is_undone || (e.class & (EVENTS_EXPIRED | EVENTS_EVICTED)))
-            tell(server, e.db, (struct slice){held->data + at + sizeof e, e.key_len}, e.class, e.name);
-    }
-    out_free(held);
 }
 
 /* ---- names of events ---- */
@@ -147,7 +111,7 @@ static int class_of(const struct command *command)
 static void tell_command_event(struct server *server, const struct command *command, uint8_t db,
                                struct slice key)
 {
-    tell(server, db, key, class_of(command), command->event != NULL ? command->event : command->name);
+    events_tell(server, db, key, class_of(command), command->event != NULL ? command->event : command->name);
 }
 
 /* Publishes the events of a command that has written a key. */
@@ -155,13 +119,13 @@ static void tell_written(struct server *server, const struct command *command, u
                          struct store_change change)
 {
     if (change.is_new)
-        tell(server, db, key, EVENTS_NEW, "new");
+        events_tell(server, db, key, EVENTS_NEW, "new");
     if (!change.only_time)
         tell_command_event(server, command, db, key);
     if (change.has_time)
-        tell(server, db, key, EVENTS_GENERIC, "expire");
+        events_tell(server, db, key, EVENTS_GENERIC, "expire");
     else if (change.only_time)
-        tell(server, db, key, EVENTS_GENERIC, "persist");
+        events_tell(server, db, key, EVENTS_GENERIC, "persist");
 }
 
 /* If a command for collections removes the last member, the key is removed, too. Then both events are
@@ -171,7 +135,8 @@ static void tell_removed(struct server *server, const struct command *command, u
     if (command->event_removed == NULL &&
         (class_of(command) & (EVENTS_HASH | EVENTS_SET | EVENTS_ZSET | EVENTS_LIST)))
         tell_command_event(server, command, db, key);
-    tell(server, db, key, EVENTS_GENERIC, command->event_removed != NULL ? command->event_removed : "del");
+    events_tell(server, db, key, EVENTS_GENERIC,
+                command->event_removed != NULL ? command->event_removed : "del");
 }
 
 void events_changed(struct server *server, struct exec *by, uint8_t db, struct slice name,
@@ -180,8 +145,8 @@ void events_changed(struct server *server, struct exec *by, uint8_t db, struct s
     const struct command *command = by != NULL ? by->running : NULL;
 
     switch (change.kind) {
-    case CHANGE_EXPIRED: tell(server, db, name, EVENTS_EXPIRED, "expired"); return;
-    case CHANGE_EVICTED: tell(server, db, name, EVENTS_EVICTED, "evicted"); return;
+    case CHANGE_EXPIRED: events_tell(server, db, name, EVENTS_EXPIRED, "expired"); return;
+    case CHANGE_EVICTED: events_tell(server, db, name, EVENTS_EVICTED, "evicted"); return;
     case CHANGE_DROPPED: return; /* like a flush, this is not reported for each key */
     case CHANGE_REMOVED:
         if (command != NULL)
@@ -245,6 +210,6 @@ void events_missed(struct exec *x, const struct command *command, const struct r
             continue;
         key = store_key_in(x->store, x->db, name);
         if (!is_there(x, &key))
-            tell(x->server, x->db, name, EVENTS_MISS, "keymiss");
+            events_tell(x->server, x->db, name, EVENTS_MISS, "keymiss");
     }
 }

@@ -15,6 +15,8 @@ void events_apply(struct server *server);
 /* Changes the option, because a client has changed it at another node. Call this under options_lock. */
 void events_set_classes(struct server *server, int classes);
 
+/* Publishes one event, under the name of the key and under that of the event. */
+void events_tell(struct server *server, uint8_t db, struct slice key, int class, const char *event);
 /* Publishes the events for a change. Called under the lock of the key's shard. For `by`, see changes.h. */
 void events_changed(struct server *server, struct exec *by, uint8_t db, struct slice name,
                     struct store_change change);
@@ -25,10 +27,5 @@ void events_dropped(struct exec *x, bool is_tag, struct slice group);
 /* Call this after a command was executed. Publishes an event for each key that the command has read and that
  * does not exist. */
 void events_missed(struct exec *x, const struct command *command, const struct request *rq);
-
-/* Collects the events of the calling thread in this empty buffer, instead of publishing them. */
-void events_hold(struct out *held);
-/* Publishes them, and frees the buffer. If the writes were undone, only expiry and eviction have happened. */
-void events_release(struct server *server, bool is_undone);
 
 #endif

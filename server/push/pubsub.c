@@ -436,6 +436,18 @@ size_t pubsub_publish(struct server *server, enum pubsub_kind kind, struct slice
     return publish(server, WORKER_MSG_MESSAGE, (struct post_origin){0}, kind, name, payload);
 }
 
+size_t pubsub_receivers(struct pubsub *p, enum pubsub_kind kind, struct slice name)
+{
+    size_t n = pubsub_subscribers(p, kind, name);
+
+    pthread_rwlock_rdlock(&p->lock);
+    for (struct topic *t = kind == PUBSUB_CHANNEL ? p->topics[PUBSUB_PATTERN] : NULL; t != NULL;
+         t = t->hh.next)
+        n += glob_matches((struct slice){t->name, t->name_len}, name) ? t->len : 0;
+    pthread_rwlock_unlock(&p->lock);
+    return n;
+}
+
 void pubsub_publish_from(struct server *server, struct post_origin origin, enum pubsub_kind kind,
                          struct slice name, struct slice payload)
 {

@@ -53,8 +53,10 @@ bool pubsub_unsubscribe_some(struct server *server, struct push *push, unsigned 
 /* Sends a message to the subscribers of a channel, and of patterns that match it, or of a shard channel.
  * Returns the number of copies. */
 size_t pubsub_publish(struct server *server, enum pubsub_kind kind, struct slice name, struct slice payload);
+/* Returns this number without sending anything. */
+size_t pubsub_receivers(struct pubsub *pubsub, enum pubsub_kind kind, struct slice name);
 
-/* The same for a message of another node. */
+/* Like pubsub_publish(), for a message of another node. */
 void pubsub_publish_from(struct server *server, struct post_origin origin, enum pubsub_kind kind,
                          struct slice name, struct slice payload);
 

@@ -9,7 +9,7 @@
 #include "server/nodes/handover/move.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/gather/everywhere_now.h"
-#include "server/push/events.h"
+#include "server/push/held_messages.h"
 
 enum {
     FREE_BYTES = 32 * 1024, /* copying them takes about as long as the shortest script */
@@ -30,7 +30,7 @@ struct saved {
 struct undo {
     struct saved *newest;
     size_t bytes;
-    struct out events;
+    struct out messages;
     struct out loads; /* of keys that clients are loading, so that the next run's fills are judged alike */
 };
 
@@ -42,7 +42,7 @@ struct undo *undo_begin(struct exec *x)
         (atomic_load_explicit(&x->server->modes, memory_order_relaxed) & SERVER_ORIGINS) ||
         (u = calloc(1, sizeof *u)) == NULL)
         return NULL;
-    events_hold(&u->events);
+    held_messages_begin(&u->messages);
     return u;
 }
 
@@ -87,7 +87,7 @@ static void finish(struct exec *x, struct undo **undo, bool undoes)
         if (s->has_item)
             wire_item_release(&s->item);
     }
-    events_release(x->server, undoes);
+    held_messages_end(x->worker, undoes);
     out_free(&u->loads);
     free(u);
 }
@@ -120,7 +120,7 @@ static bool take_from_budget(struct undo_budget *budget, size_t bytes, instant n
 
 static bool may_copy(const struct saving *s, size_t bytes)
 {
-    size_t total = (s->undo->bytes += bytes) + s->undo->events.len;
+    size_t total = (s->undo->bytes += bytes) + s->undo->messages.len;
 
     return total <= FREE_BYTES ||
            (s->budget != NULL && total <= BUDGET_BYTES && take_from_budget(s->budget, bytes, s->x->steady));
@@ -192,7 +192,7 @@ static void save_key(void *arg, struct slice name)
 static bool changes_nothing(const struct command *c, uint32_t flags)
 {
     return (flags & (CMD_READONLY | CMD_PASSABLE)) || command_is_script(c) || c->handler == cmd_time ||
-           c->handler == cmd_select;
+           c->handler == cmd_select || c->handler == cmd_info || everywhere_is_known_here(c);
 }
 
 void undo_save(struct exec *x, struct undo **undo, const struct command *c, const struct request *rq,
@@ -204,7 +204,9 @@ void undo_save(struct exec *x, struct undo **undo, const struct command *c, cons
     if (*undo == NULL || changes_nothing(c, flags))
         return;
     x->db = server_db(x->server, x->session->db);
-    if ((s.ok = (flags & CMD_WRITE) && keys_count(command_keys(c, rq)) > 0 && may_copy(&s, 0)))
+    if (c->asks == ASK_ALL_TELL)
+        s.ok = s.undo->messages.len + rq->argv[1].len + rq->argv[2].len <= FREE_BYTES;
+    else if ((s.ok = (flags & CMD_WRITE) && keys_count(command_keys(c, rq)) > 0 && may_copy(&s, 0)))
         keys_each(x, c, rq, save_key, &s);
     if (!s.ok)
         finish(x, undo, false);

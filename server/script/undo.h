@@ -4,10 +4,10 @@
  * each could need a key that the other one has written, and no order of the two would explain their
  * results. So in a cluster, a script without a proof (lua/key_proof.h) saves each item before it changes it.
  * If it turns out to need another node, it puts the items back, and starts again at the joint node
- * (joint/joint.h). No other client has seen its writes, and its keyspace events are held back meanwhile.
+ * (joint/joint.h). No other client has seen its writes, and its messages are held back meanwhile.
  *
- * The writes become *final* when the script publishes, flushes or pauses, or when the copies would cost too
- * much. */
+ * The writes become *final* when the script pauses, when the copies would cost too much, or before a command
+ * that cannot be undone, such as FLUSHDB or CLIENT. */
 #ifndef CORRAL_UNDO_H
 #define CORRAL_UNDO_H
 

@@ -44,8 +44,8 @@ def undeclared(keys, value):
 
 
 def publishing(keys, value):
-    """The message makes its writes final."""
-    return [["EVAL", "redis.call('PUBLISH', 'whole', '') " + WRITE, 1, keys[0], value, *keys[1:]]]
+    """The long message makes its writes final."""
+    return [["EVAL", "redis.call('PUBLISH', 'whole', string.rep('x', 40000)) " + WRITE, 1, keys[0], value, *keys[1:]]]
 
 
 def transaction(keys, value):

@@ -1,5 +1,5 @@
 """A script writes, needs a key of another node, and starts again at the joint node. The result is that of a single run, for
-values of each kind, keyspace events and fills. A script that needs no other node stays at its own."""
+values of each kind, messages, keyspace events and fills. A script that needs no other node stays at its own."""
 from machine import sleep
 from scenarios.common.scripts import FORMS, first_run, result
 
@@ -22,7 +22,9 @@ CASES = [
 ]
 # The loop leaves it without a proof.
 SCRIPT = """local replies = {}
-for i = 1, 2 do replies[i] = redis.call(ARGV[2], KEYS[1], unpack(ARGV, 3)) end
+for i = 1, 2 do
+    replies[i] = {redis.call(ARGV[2], KEYS[1], unpack(ARGV, 3)), redis.call('PUBLISH', '__keyspace@0__:' .. KEYS[1], i)}
+end
 redis.call('EXISTS', ARGV[1]) return replies"""
 
 
@@ -38,6 +40,7 @@ def observe(s, home, form, key, other, case):
         client(name, key, *words)
     listener("SUBSCRIBE", channel := "__keyspace@0__:" + key)
     seen = [run(client, form, key, other, case[1]), client(case[2][0], key, *case[2][1:]), client("TTL", key) > 0]
+    assert [receivers for _, receivers in seen[0]] == [1, 1]
     client("PUBLISH", channel, "end")
     return seen + list(iter(lambda: listener.receive()[2], "end"))
 
@@ -65,5 +68,5 @@ def play(s):
         assert [fill(s, home, form, next(pages), is_stale) for is_stale in (False, True)] == [1, 0], form
     client, key = s.client(home), next(keys)
     multi, *rest = first_run(client, "MULTI", SCRIPT, key, ELSEWHERE, "INCR")
-    assert client.pipeline([multi, ["INCR", key], ["SELECT", 1], ["INCR", key], *rest])[-1] == [1, "OK", 1, [2, 3]]
+    assert client.pipeline([multi, ["INCR", key], ["SELECT", 1], ["INCR", key], *rest])[-1] == [1, "OK", 1, [[2, 0], [3, 0]]]
     assert s.info(home, "cluster_joined_keys_taken") == 0, "a script has waited at its own node"

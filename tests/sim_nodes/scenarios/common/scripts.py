@@ -2,7 +2,7 @@
 import itertools
 
 # A script that begins like this cannot undo its writes, so it waits for other nodes wherever it runs.
-FINAL = "redis.call('PUBLISH', 'nowhere', '') "
+FINAL = "redis.call('PUBLISH', 'nowhere', string.rep('x', 40000)) "
 FORMS = ("EVAL", "FCALL", "MULTI")
 NUMBERS = itertools.count()
 
