@@ -74,6 +74,8 @@ enum {
 /* Set in the asker if a client with memcached's binary protocol has asked for the version. Then it is not one
  * of those that give up after half a second; see server/herd/max_wait.c. */
 #define PEER_ASKER_VERSION ((uint64_t)1 << 62)
+/* For a RESP client, the same bit stands for CLIENT POLLING ON. Nodes of 0.4.0 ignore it. */
+#define PEER_ASKER_POLLS PEER_ASKER_VERSION
 /* Two bits of the asker say which library the client uses, if this matters for how long a read may wait;
  * server/herd/max_wait.c. */
 #define PEER_ASKER_LIBRARY_SHIFT 60

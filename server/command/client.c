@@ -1,4 +1,4 @@
-/* client.c - CLIENT TRACKING, PAUSE, UNBLOCK, NO-EVICT and NO-TOUCH, and the command WAIT. */
+/* client.c - CLIENT TRACKING, PAUSE, UNBLOCK, NO-EVICT, NO-TOUCH and POLLING, and the command WAIT. */
 #include "server/aof/aof.h"
 #include "server/command/client.h"
 
@@ -11,6 +11,7 @@
 #include "server/core/state.h"
 #include "server/command/handlers.h"
 #include "server/journal/core/journal.h"
+#include "server/herd/loads/polls.h"
 #include "server/push/maint_notifications.h"
 #include "server/push/park.h"
 #include "server/push/push.h"
@@ -571,6 +572,22 @@ void client_no_touch(struct exec *x, struct request *rq)
     x->session->modes =
         on ? x->session->modes | SESSION_NO_TOUCH : x->session->modes & ~(unsigned)SESSION_NO_TOUCH;
     reply_ok(x);
+}
+
+/* The client needs the patterns, because it has to poll after each miss of such a key. */
+void client_polling(struct exec *x, struct request *rq)
+{
+    const char *patterns[RULES_MAX];
+    unsigned len;
+    bool on;
+
+    if (!read_on_off(x, rq->argv[2], &on))
+        return;
+    x->session->polls = on;
+    len = polls_patterns(x, patterns);
+    reply_array(x, len);
+    for (unsigned i = 0; i < len; i++)
+        reply_text(x, patterns[i]);
 }
 
 /* Later versions of redis have more options here. They concern messages that Corral does not send. */

@@ -6,7 +6,7 @@
 
 command_handler client_tracking, client_trackinginfo, client_caching, client_getredir;
 command_handler client_pause, client_unpause, client_unblock, client_no_evict, client_no_touch;
-command_handler client_maint_notifications;
+command_handler client_maint_notifications, client_polling;
 
 /* Returns the word of CLIENT TRACKING with the id behind REDIRECT, or 0. */
 uint32_t client_redirect_word(const struct request *rq);

@@ -217,6 +217,7 @@ void cmd_reset(struct exec *x, struct request *rq)
     (void)rq;
     push_reset(x);
     s->modes &= ~(unsigned)(SESSION_NO_TOUCH | SESSION_DEBUGS);
+    s->polls = false;
     session_show(s, SHOWN_NO_EVICT, false);
     set_text(x, &s->name, (struct slice){0});
     set_protocol(x, 2);
@@ -545,6 +546,7 @@ static const struct subcommand client_subcommands[] = {
     {"unblock", "client|unblock", -3, client_unblock},
     {"no-evict", "client|no-evict", 3, client_no_evict},
     {"no-touch", "client|no-touch", 3, client_no_touch},
+    {"polling", "client|polling", 3, client_polling},
     {"maint_notifications", "client|maint_notifications", -3, client_maint_notifications},
     {"id", "client|id", 2, client_id},
     {"getname", "client|getname", 2, client_getname},
@@ -592,6 +594,8 @@ static const char *const client_help[] = {
     "    Sets whether reads of this connection do not count for eviction.",
     "PAUSE <milliseconds> [WRITE|ALL]",
     "    Delays the requests of all clients, or only their writes.",
+    "POLLING (ON|OFF)",
+    "    Sets whether this connection polls for protected keys, and returns the patterns of the rules.",
     "REPLY (ON|OFF|SKIP)",
     "    Sets whether this connection gets replies. SKIP leaves out the next one.",
     "SETINFO (LIB-NAME|LIB-VER) <value>",

@@ -9,7 +9,7 @@
 #include "server/command/run.h"
 #include "server/command/value.h"
 #include "server/command/words.h"
-#include "server/herd/protect.h"
+#include "server/herd/loads/polls.h"
 
 /* ---- GETLEASE ---- */
 
@@ -149,6 +149,37 @@ static bool answer_edit(struct exec *x, const struct key *key, const struct leas
     return true;
 }
 
+/* The reply never has a value, and the read before it has counted the miss. */
+static void reply_poll(struct exec *x, struct poll_answer answer)
+{
+    static const char *const states[] = {[POLL_READY] = "ready",
+                                         [POLL_FILLING] = "filling",
+                                         [POLL_GRANTED] = "granted",
+                                         [POLL_REFRESH] = "refresh"};
+
+    if (answer.state == POLL_TURNED_AWAY) {
+        reply_error(x, "TRYAGAIN " PROTECT_TURNED_AWAY);
+        return;
+    }
+    open_answer(x, states[answer.state]);
+    reply_null(x);
+    close_answer(x, answer.token, answer.ms);
+}
+
+/* Executes GETLEASE with POLL or MISSED, which allow no other option. Returns false for other requests. */
+static bool answer_poll(struct exec *x, const struct request *rq, const struct key *key)
+{
+    uint32_t waited_ms;
+
+    if (rq->argc == 3 && slice_is(rq->argv[2], "missed"))
+        reply_poll(x, polls_count_miss(x, key));
+    else if (rq->argc != 4 || !slice_is(rq->argv[2], "poll"))
+        return false;
+    else if (read_span_ms(x, "getlease", "poll", rq->argv[3], 0, &waited_ms))
+        reply_poll(x, polls_ask(x, key, waited_ms));
+    return true;
+}
+
 void cmd_getlease(struct exec *x, struct request *rq)
 {
     struct key key = exec_key(x, rq, 1);
@@ -156,7 +187,7 @@ void cmd_getlease(struct exec *x, struct request *rq)
     struct store_edit edit;
     bool answered, hit, expired;
 
-    if (!read_question(x, rq, &q))
+    if (answer_poll(x, rq, &key) || !read_question(x, rq, &q))
         return;
     if (key.db == DATABASE_OF_NOTHING) { /* the key's node was not asked, and only it can grant the lease */
         open_answer(x, "filling");

@@ -53,6 +53,7 @@ struct exec {
     bool renews;     /* the request is memcached's `gat`, which sets a new TTL after the read */
     bool wants_cas;  /* the request is memcached's `gets` */
     bool woken;      /* the requests of a connection are executed because its wait has ended */
+    uint8_t token;   /* enum protect_token, while SET LEASE stores its value; see herd/protect.h */
     unsigned errors; /* number of errors returned for the current request */
     /* The batch ends when its replies have this number of bytes. 0: it ends now, because other clients wait
      * for a key that it has written. */

@@ -226,6 +226,7 @@ struct session {
     struct misses *misses; /* of keys with a rule; NULL until the first one. herd/misses.h */
     size_t misses_bytes;
     struct sentinel_topics *topics; /* its subscriptions at sentinel-port, or NULL; owned */
+    bool polls;                     /* CLIENT POLLING ON; herd/loads/polls.h */
     bool is_pooled;                 /* the connection has stored a value that another one has missed */
     /* Replies of other nodes that take part in the first request; remote/gather/gather.h */
     struct gather *gather;

@@ -7,7 +7,7 @@
 #include "server/base/log.h"
 #include "server/herd/known_key.h"
 
-enum { LOG_PERIOD_MS = 3600 * 1000, HASH_MIN = 16 };
+enum { LOG_PERIOD_MS = 3600 * 1000, HASH_MIN = 16, HASH_CHECKED = 4 };
 
 /* Returns the length of "flask_cache_" in such a name with a hash in base64 or hex behind it, or else that
  * of the prefix. */
@@ -21,6 +21,35 @@ static size_t kind_length(struct slice key)
     for (; i < key.len && (isalnum(key.data[i]) || memchr("+/=", key.data[i], 3) != NULL); i++)
         is_word &= !isdigit(key.data[i]) && !isupper(key.data[i]);
     return i == key.len && !is_word && len > 0 && key.len - len >= HASH_MIN ? len : prefix_length(key);
+}
+
+/* Returns the length of a name that is only a hash in hex or a UUID, and 0 for other names. */
+static uint8_t hash_length(struct slice key)
+{
+    if (key.len < HASH_MIN || key.len > UINT8_MAX)
+        return 0;
+    for (size_t i = 0; i < key.len; i++) {
+        if (!isxdigit(key.data[i]) && (key.data[i] != '-' || i < HASH_CHECKED))
+            return 0;
+    }
+    return (uint8_t)key.len;
+}
+
+/* Such names have only their length in common. The pattern also checks the first digits, so that it spares
+ * keys with a prefix, such as sessions. */
+static void write_hash_glob(char glob[ADVICE_GLOB_MAX], struct slice key)
+{
+    bool is_upper = false;
+    size_t len = 0, i = 0;
+
+    for (size_t k = 0; k < key.len; k++)
+        is_upper |= isupper(key.data[k]) != 0;
+    for (; i < HASH_CHECKED; i++)
+        len += (size_t)snprintf(glob + len, ADVICE_GLOB_MAX - len, is_upper ? "[0-9A-F]" : "[0-9a-f]");
+    for (; i < key.len && len < ADVICE_GLOB_MAX - 2; i++)
+        glob[len++] = '?';
+    if (i < key.len)
+        glob[len] = '*';
 }
 
 /* Writes a pattern for all keys of the same kind. '?' stands for each byte that has a meaning in a pattern,
@@ -69,10 +98,14 @@ void advice_note(struct advice *a, struct slice key, struct advice_cause cause)
 {
     const struct herd_rule *rule = a->server != NULL ? known_rule(a->server, key) : NULL;
     bool has_rule = rule != NULL;
+    uint8_t hash_len = hash_length(key);
     char glob[ADVICE_GLOB_MAX] = {0};
     struct advice_kind *row;
 
-    write_glob(glob, key);
+    if (hash_len > 0)
+        write_hash_glob(glob, key);
+    else
+        write_glob(glob, key);
     LOCKED(&a->lock);
     row = row_for(a, glob, cause.reason);
     if (row->has_rule != has_rule) /* the advice changes, so earlier events do not count */
@@ -82,7 +115,9 @@ void advice_note(struct advice *a, struct slice key, struct advice_cause cause)
         write_rule(row->rule, rule);
     row->cause = cause;
     row->values++;
-    row->is_key = kind_length(key) == 0;
+    row->is_key = hash_len == 0 && kind_length(key) == 0;
+    row->hash_len = hash_len;
+    row->last_at = clock_steady();
     row->last_event = ++a->events;
 }
 
@@ -135,15 +170,21 @@ const char *advice_text(const struct advice_kind *kind, char text[ADVICE_TEXT_MA
                  "%llu. If these are copies: corral protect '%s'",
                  glob, n, glob);
     else if (c.reason == ADVICE_CONNECTIONS)
+        snprintf(
+            text, ADVICE_TEXT_MAX,
+            "readers of %s cannot wait, because they share one connection or a small pool. Herds that "
+            "reached the database: %llu. In Node.js, add --import corral-cached/register to NODE_OPTIONS. "
+            "%s '%s%s'",
+            glob, n,
+            kind->has_rule ? "Otherwise, use more connections or lease commands. If old values are "
+                             "acceptable after a delete: herd-protect"
+                           : "If these are copies: corral protect",
+            glob, kind->has_rule ? " deletes soft" : "");
+    else if (c.reason == ADVICE_TRANSACTIONS)
         snprintf(text, ADVICE_TEXT_MAX,
-                 "readers of %s cannot wait, because they share one connection or a small pool. Herds that "
-                 "reached the database: %llu. %s '%s%s'",
-                 glob, n,
-                 kind->has_rule
-                     ? "Use more connections, or lease commands (cached() in Node). If old values are "
-                       "acceptable after a delete: herd-protect"
-                     : "If these are copies: corral protect",
-                 glob, kind->has_rule ? " deletes soft" : "");
+                 "readers of %s cannot wait, because they read in MULTI. Herds that reached the database: "
+                 "%llu. If these are copies, refresh them before they expire: corral protect --early on '%s'",
+                 glob, n, kind->has_rule ? kind->rule : glob);
     else
         snprintf(text, ADVICE_TEXT_MAX,
                  "readers of %s no longer wait, because they have often waited in vain. Herds that reached "
@@ -158,11 +199,23 @@ static bool is_followed(const struct herd_rule *rule, const struct advice_kind *
 
     if (c.reason == ADVICE_LOCK)
         return rule == NULL || rule->lock != RULE_LOCK_AUTO;
+    if (c.reason == ADVICE_TRANSACTIONS)
+        return rule != NULL && rule->early == EARLY_ON;
     if (rule == NULL || needs_only_rule(kind) || (c.reason != ADVICE_SLOW && c.reason != ADVICE_CONNECTIONS))
         return rule != NULL;
     if (c.reason == ADVICE_CONNECTIONS)
-        return !kind->has_rule || rule->soft_deletes;
+        return !kind->has_rule || rule->soft_deletes || rule->tally->polled_ms > kind->last_at.ms;
     return rule->grace_ms > 0 || (rule->names_park && fetching_fits(c.took_ms, rule->park_ms));
+}
+
+/* Returns the rule that the keys of this kind have now, or NULL. */
+static const struct herd_rule *rule_of(const struct herd_rules *rules, const struct advice_kind *kind)
+{
+    uint8_t zeros[UINT8_MAX];
+
+    memset(zeros, '0', kind->hash_len);
+    return rules_find(rules,
+                      kind->hash_len > 0 ? (struct slice){zeros, kind->hash_len} : slice_of(kind->glob));
 }
 
 /* Describes the timeouts since the rule's `park` was set. */
@@ -201,7 +254,7 @@ bool advice_get(struct server *server, unsigned i, struct advice_kind *kind)
         *kind = a->kinds[i];
     pthread_mutex_unlock(&a->lock);
     if (i < kinds) {
-        if (rules != NULL && is_followed(rules_find(rules, slice_of(kind->glob)), kind))
+        if (rules != NULL && is_followed(rule_of(rules, kind), kind))
             kind->values = 0;
     } else if (i - kinds < rules_len) {
         *kind = timeouts_of(&rules->rules[i - kinds]);

@@ -9,7 +9,7 @@
 
 #include "server/core/state.h"
 
-enum { ADVICE_KINDS = 32, ADVICE_GLOB_MAX = 100, ADVICE_TEXT_MAX = 480 };
+enum { ADVICE_KINDS = 32, ADVICE_GLOB_MAX = 100, ADVICE_TEXT_MAX = 560 };
 
 /* In the reply to NODES, this begins each line that may name keys. Pages without a login leave these out. */
 #define ADVICE_NAMES_KEYS "! herds: "
@@ -19,6 +19,7 @@ struct advice_cause {
         ADVICE_OLD_VALUES,
         ADVICE_SLOW,
         ADVICE_CONNECTIONS,
+        ADVICE_TRANSACTIONS,
         ADVICE_WASTED_WAITS,
         ADVICE_DELETED,
         ADVICE_LOCK,
@@ -38,9 +39,11 @@ struct advice {
         char glob[ADVICE_GLOB_MAX]; /* matches the keys of this kind, and needs no quotes inside of '...' */
         char rule[ADVICE_GLOB_MAX]; /* the pattern of their rule */
         struct advice_cause cause;
-        uint64_t values; /* or herds or readers, depending on the reason */
-        bool is_key;     /* the name has no prefix, so `glob` shows the name of a single key */
+        uint64_t values;  /* or herds or readers, depending on the reason */
+        bool is_key;      /* the name has no prefix, so `glob` shows the name of a single key */
+        uint8_t hash_len; /* the names are bare hashes of this length; else 0 */
         uint64_t last_event;
+        instant last_at;
         bool has_rule; /* when these events happened */
         bool logged;
     } kinds[ADVICE_KINDS];

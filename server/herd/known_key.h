@@ -42,6 +42,17 @@ static inline uint64_t known_transaction(const struct exec *x)
 /* Gives the fetch at least this time before another client is sent. */
 void known_wait_longer(struct fetching_by *by, int64_t ms);
 
+/* Returns true if a read gets the old value while another client loads the new one. */
+bool protect_takes_old(const struct herd_rule *rule, const struct store_edit *edit);
+/* Returns true if a client has asked for a lease, and plain reads should wait for it until *until. */
+bool protect_awaits_lease(const struct exec *x, const struct store_edit *edit, const struct fetching_by *by,
+                          instant *until);
+
+/* Sends the client to load a missing key, unless enough others do so, or the rule's limit forbids it. */
+enum protect_sent { SEND_DONE, SEND_LATER, SEND_NO_PLACE };
+enum protect_sent protect_send(struct exec *x, const struct key *key, const struct known *known,
+                               const struct fetching_by *by, bool may_hold_back);
+
 /* For a request that has seen a value that is due for a refresh. Sends its client to load the key, unless
  * another one does so or has just done so. Returns true if it was sent. */
 bool protect_send_ahead(struct exec *x, const struct key *key, const struct known *known,

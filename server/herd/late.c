@@ -30,8 +30,9 @@ static bool lacks_record(const struct exec *x, const struct fetching_by *by)
 
 bool protect_has_missed(const struct exec *x, const struct key *key)
 {
-    return protect_was_missed_elsewhere(x) || open_misses_has(x->worker, key->hash) ||
-           loads_are_unknown(x->worker) || loads_may_be_unreported(x->worker) ||
+    return x->token != TOKEN_NONE || protect_was_missed_elsewhere(x) ||
+           open_misses_has(x->worker, key->hash) || loads_are_unknown(x->worker) ||
+           loads_may_be_unreported(x->worker) ||
            misses_find(misses_owner(x->session, x->asked), key->hash, places_owner(x)) != NULL;
 }
 
@@ -101,6 +102,29 @@ static bool take_miss(struct exec *x, const struct key *key, struct fetching_by 
     return true;
 }
 
+/* Returns true if the client has named a library for Node.js. These share one connection. */
+static bool needs_hook(const struct exec *x)
+{
+    static const char *const libraries[] = {"ioredis", "iovalkey", "node-redis"};
+    const char *name = x->asked == NULL && !x->session->polls ? x->session->lib_name : NULL;
+
+    for (size_t i = 0; name != NULL && i < sizeof libraries / sizeof *libraries; i++) {
+        if (strncmp(name, libraries[i], strlen(libraries[i])) == 0)
+            return true;
+    }
+    return false;
+}
+
+static enum advice_reason reason_of_crowd(const struct exec *x, const struct fetching_value *v,
+                                          uint32_t max_wait_ms)
+{
+    if (v->crowd == CROWD_ATOMIC)
+        return ADVICE_TRANSACTIONS;
+    if (v->crowd == CROWD_BLOCKED || (v->crowd == CROWD_LOADED && needs_hook(x)))
+        return ADVICE_CONNECTIONS;
+    return fetching_fits(v->sample.took.ms, max_wait_ms) ? ADVICE_WASTED_WAITS : ADVICE_SLOW;
+}
+
 /* Learns from a value that has ended a fetch. */
 static void learn(struct exec *x, const struct store_edit *edit, const struct known *k,
                   const struct fetching_value *v)
@@ -111,9 +135,7 @@ static void learn(struct exec *x, const struct store_edit *edit, const struct kn
 
     if (v->is_old && v->verdict == VALUE_STORE && k->rule == NULL && k->fill_profile.filled)
         advice_note(&h->advice, herd_name(edit), cause);
-    cause.reason = v->crowd == CROWD_BLOCKED                              ? ADVICE_CONNECTIONS
-                   : !fetching_fits(v->sample.took.ms, cause.max_wait_ms) ? ADVICE_SLOW
-                                                                          : ADVICE_WASTED_WAITS;
+    cause.reason = reason_of_crowd(x, v, cause.max_wait_ms);
     if (cause.reason == ADVICE_WASTED_WAITS && k->rule == NULL &&
         known_was_just_deleted(x, &edit->key, v->last_miss))
         cause.reason = ADVICE_DELETED;
@@ -159,7 +181,8 @@ static uint32_t note_took(struct exec *x, const struct known *k, const struct fe
 static enum protect_late refuse(struct exec *x, struct store_edit *edit, const struct fetching_value *v,
                                 bool own, bool is_hash)
 {
-    bool drops = (!v->late || !lease_is_out(edit)) && !(is_hash && edit->found && state_exists(edit->state));
+    bool drops = (!v->late || !lease_is_out(edit) || protect_client_polls(x)) &&
+                 !(is_hash && edit->found && state_exists(edit->state));
 
     herd_note_late(x, herd_name(edit));
     if (v->verdict == VALUE_IGNORE && !v->late && edit->found)
@@ -197,7 +220,8 @@ static struct fetching_value judge(struct exec *x, const struct store_edit *edit
     by->partial = how == PROTECT_PART;
     by->adds_fields = k->rule != NULL && by->partial && edit->found && state_exists(edit->state) &&
                       (by->own != OWN_FRESH || by->was_shared);
-    by->may_be_uncounted = k->rule != NULL && (uncounted.until.ms != 0 || loads_are_unknown(x->worker));
+    by->may_be_uncounted = k->rule != NULL && (uncounted.until.ms != 0 || x->token == TOKEN_UNCOUNTED ||
+                                               loads_are_unknown(x->worker));
     by->serves_many = (marks & POOLS_SHARED) || (marks != 0 && by->pooled);
     by->waiting = waiters_count(x->server->herd->waiters, by->key, edit->key.db);
     v = fetching_stored(f, by, bytes);
@@ -209,6 +233,18 @@ static struct fetching_value judge(struct exec *x, const struct store_edit *edit
 
     v.verdict = MAX(v.verdict, verdict);
     return v;
+}
+
+/* See the rules in loads/polls.h. A lease does not notice the drop of a tag that only the value brings. */
+static void judge_token(enum protect_token token, const struct fetching_by *by, struct fetching_value *v)
+{
+    if (token == TOKEN_VALID && !by->tagged) {
+        v->verdict = VALUE_STORE;
+        v->late = false;
+    } else if (token == TOKEN_UNCOUNTED ||
+               (token == TOKEN_ENDED && (!v->answers || v->verdict == VALUE_PROBATION))) {
+        v->verdict = MAX(v->verdict, VALUE_DELETE);
+    }
 }
 
 /* The reload of a hash would keep its limit, so only a string is refreshed early. */
@@ -246,6 +282,8 @@ enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, str
 
     v.late |= k.rule != NULL && (protect_was_missed_elsewhere(x) ||
                                  (own && miss.moved != misses_moved(x->worker, herd_name(edit))));
+    if (x->token != TOKEN_NONE && k.rule != NULL && !known_has_origin(x, &edit->key))
+        judge_token(x->token, &by, &v);
     bool is_stale = v.verdict > VALUE_PROBATION || v.late;
 
     if (is_there && v.verdict != VALUE_PURGE) /* the same bytes again prove nothing, and do no harm */

@@ -161,7 +161,7 @@ struct store_herd lease_orphaned(const struct store_edit *e)
     return herd;
 }
 
-static bool is_good(const struct store_edit *e, uint64_t token)
+bool lease_is_valid(const struct store_edit *e, uint64_t token)
 {
     return token != 0 && token == e->herd.token && lease_is_out(e);
 }
@@ -169,7 +169,7 @@ static bool is_good(const struct store_edit *e, uint64_t token)
 enum lease_fill lease_fill(struct store_edit *e, uint64_t token, struct store_value value,
                            enum store_status *why, uint32_t *took_ms)
 {
-    if (!is_good(e, token)) {
+    if (!lease_is_valid(e, token)) {
         if (lease_state(e) == LEASE_ABSENT || lease_state(e) == LEASE_PENDING)
             store_edit_note_refused(e);
         return lease_state(e) == LEASE_STALE ? FILL_LATE_STALE : FILL_LATE;
@@ -184,7 +184,7 @@ enum lease_fill lease_fill(struct store_edit *e, uint64_t token, struct store_va
 
 bool lease_give_back(struct store_edit *e, uint64_t token)
 {
-    if (!is_good(e, token))
+    if (!lease_is_valid(e, token))
         return false;
     if (lease_state(e) == LEASE_PENDING)
         store_edit_drop(e);

@@ -43,6 +43,8 @@ enum lease_state { LEASE_ABSENT, LEASE_PENDING, LEASE_LIVE, LEASE_STALE, LEASE_N
 enum lease_state lease_state(const struct store_edit *edit);
 /* Returns true if the key has a lease that has not expired. */
 bool lease_is_out(const struct store_edit *edit);
+/* Returns true if this is the token of that lease. */
+bool lease_is_valid(const struct store_edit *edit, uint64_t token);
 /* Returns when the lease expires, on the steady clock. Only call this if there is a lease. */
 instant lease_end(const struct store_edit *edit);
 /* Returns how long ago the lease was granted, in ms. The result is at least 1, even if the clock of the

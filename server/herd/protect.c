@@ -37,6 +37,13 @@ static bool client_yields(const struct exec *x)
     return x->asked == NULL || (x->asked->asker & PEER_ASKER_YIELDS);
 }
 
+bool protect_client_polls(const struct exec *x)
+{
+    if (x->asked == NULL)
+        return x->session->polls;
+    return x->session->dialect == DIALECT_RESP && (x->asked->writer & PEER_ASKER_POLLS);
+}
+
 /* Returns true if a wait would hold up no other request, and could end as soon as the next one arrives. */
 static bool holds_up_nothing(const struct exec *x)
 {
@@ -222,17 +229,15 @@ static enum protect_verdict look(struct exec *x, const struct key *key, bool str
     return state == LEASE_NEGATIVE ? PROTECT_MISS : PROTECT_RETRY;
 }
 
-/* Returns true if the request gets the old value while another client loads the new one. */
-static bool takes_old(const struct herd_rule *rule, const struct store_edit *edit)
+bool protect_takes_old(const struct herd_rule *rule, const struct store_edit *edit)
 {
     return lease_state(edit) == LEASE_STALE &&
            (rule->grace_ms > 0 || (rule->soft_deletes && (edit->state & ITEM_STALE)));
 }
 
-/* Returns true if a client has asked for a lease, and plain reads should wait for it. A lease may be long,
- * and its client may have found no row. So they do not wait for all of it. */
-static bool awaits_lease(const struct exec *x, const struct store_edit *edit, const struct fetching_by *by,
-                         instant *until)
+/* A lease may be long, and its client may have found no row. So reads do not wait for all of it. */
+bool protect_awaits_lease(const struct exec *x, const struct store_edit *edit, const struct fetching_by *by,
+                          instant *until)
 {
     instant end;
 
@@ -295,9 +300,9 @@ static enum protect_verdict judge(struct exec *x, const struct key *key, const s
     }
     if (opened) {
         watch_connection(x, &by);
-        leased = awaits_lease(x, edit, &by, &miss.until);
+        leased = protect_awaits_lease(x, edit, &by, &miss.until);
         waits = waits && !(leased && lessees_has(x->server->herd->lessees, key->hash, by.client));
-        old = by.takes_old = strings && takes_old(k->rule, edit);
+        old = by.takes_old = strings && protect_takes_old(k->rule, edit);
     }
     if (old && by.backs_off) /* no reader waits, so this load may take as long as the key's last one */
         known_wait_longer(&by, min_i64((int64_t)edit->herd.fill_ms * 2, edit->herd.grace_ms / 2));
@@ -454,11 +459,13 @@ enum protect_verdict protect_missed(struct exec *x, const struct key *key, struc
     if (several == NULL && k.rule == NULL && !fetching_knows(protect_fetching(x), key->hash) &&
         send_first(x, key, &k))
         return PROTECT_MISS;
+    bool polls = k.rule != NULL && strings && protect_client_polls(x) && !protect_is_atomic(x);
+
     if (several == NULL || k.rule != NULL)
-        verdict = judge(x, key, &k, edit, strings, may_wait(x, key, &k), several == NULL);
+        verdict = judge(x, key, &k, edit, strings, !polls && may_wait(x, key, &k), !polls && several == NULL);
     if (verdict == PROTECT_STALE)
         return note_stale(x, key);
-    if (verdict != PROTECT_MISS || several == NULL)
+    if (verdict != PROTECT_MISS || several == NULL || polls)
         return verdict;
     if (several->missed_len == PROTECT_MISSED_MAX)
         return judge(x, key, &k, edit, strings, false, true);
@@ -538,6 +545,23 @@ bool protect_send_ahead(struct exec *x, const struct key *key, const struct know
     }
     note_sent(x, key, k, by, answer, &miss);
     return true;
+}
+
+enum protect_sent protect_send(struct exec *x, const struct key *key, const struct known *k,
+                               const struct fetching_by *by, bool may_hold_back)
+{
+    struct fetching *f = x->server->herd->fetching;
+    struct fetching_miss miss = {0};
+    enum fetching_answer answer = fetching_missed(f, by, may_hold_back, &miss);
+
+    if (answer == FETCH_WAIT || answer == FETCH_WAIT_FOR_ITSELF)
+        return SEND_LATER;
+    if (!takes_place(x, key, k->rule)) {
+        fetching_left(f, by->key, by->client, false);
+        return SEND_NO_PLACE;
+    }
+    note_sent(x, key, k, by, answer, &miss);
+    return SEND_DONE;
 }
 
 bool protect_send_again(struct exec *x, const struct key *key, const struct known *k)

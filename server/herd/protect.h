@@ -59,6 +59,9 @@ static inline bool protect_is_atomic(const struct exec *x)
     return x->scripted || x->alone || (x->session->modes & SESSION_MULTI);
 }
 
+/* Returns true if the client has sent CLIENT POLLING ON; see loads/polls.h. */
+bool protect_client_polls(const struct exec *x);
+
 /* ---- reading ---- */
 
 enum protect_verdict {
@@ -146,6 +149,13 @@ enum protect_store {
     /* It may be only a part of what the client stores. Then it is late only if a rule says so, because the
      * other parts would remain alone. */
     PROTECT_PART
+};
+/* What the token of SET LEASE says about its value; see loads/polls.h. */
+enum protect_token {
+    TOKEN_NONE,
+    TOKEN_VALID,
+    TOKEN_ENDED,
+    TOKEN_UNCOUNTED /* 0: the client could not report its miss, so nothing can prove the value fresh */
 };
 /* Call this when a client stores a complete value. If the value is late, this usually deletes the one in the
  * cache, because nobody knows which of them is newer. `value` is NULL for a hash, which the caller has to

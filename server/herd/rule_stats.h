@@ -32,6 +32,7 @@ struct tally {
     _Atomic bool names_park;                             /* as in the current rule */
     _Atomic uint64_t waits[BINS];
     /* The limit of running fetches; NULL: the rule never had one. Freed when the struct is reused. */
+    _Atomic int64_t polled_ms; /* when a client has last polled for such a key; loads/polls.h */
     struct limit *limit;
 };
 

@@ -15,7 +15,7 @@ from machine import Thread, sleep
 RULE = "ruled:* park 2000 lease 1000; page:*; soft:* deletes soft; fixed:* addresses fixed"
 # Each seed has about half of these. README.md explains them.
 FEATURES = ["timestamps", "shared", "pools", "slow keys", "expiry", "deletes", "disconnects", "soft deletes", *BEHAVIOURS,
-            "fixed addresses", "fills in parts"]
+            "fixed addresses", "fills in parts", "polls"]
 READERS = 20
 HARMLESS = 0.2  # seconds of a read without a rule: 50 ms of waiting, and the delays of the network and the scheduler
 PAUSE = 1.5     # seconds at most between two herds
@@ -91,7 +91,8 @@ class Herds(Callers):
 
     def play_page(self, number, writer):
         load = self.rng.choice(pages.SLOW) if "slow keys" in self.features and self.rng.random() < 0.3 else pages.QUICK
-        shape, cause = self.choose("threads", "pools", "shared"), self.choose("new", "deletes", "expiry", "soft deletes")
+        shape = self.choose("threads", "pools", "shared", "polls")
+        cause = self.choose("new", "deletes", "expiry", "soft deletes")
         page = pages.Page(self, number, shape, cause, load)
         page.play(self.applications[page.shape], writer)
         self.pages.append(page)

@@ -9,6 +9,7 @@ from history import DEL, GET, OK, UNKNOWN, Operation
 from job_history import is_upset
 from machine import Event, now, sleep
 from page_history import LEASE_MAX, OTHER, SOFT, costly_reload, endless, follows, held_up, not_soft, stale_reads
+from polling import TURN_ON, Poller
 
 QUICK, SLOW = 0.06, [0.3, 1.2]  # seconds that a query takes
 APART = 0.025                   # seconds between two readers
@@ -96,7 +97,26 @@ class Shared:
             return None
 
 
-SHAPES = {"threads": Threads, "pools": Pool, "shared": Shared}
+class Polling(Shared):
+    """The same with the Node.js hook. It sends only single commands."""
+
+    def __init__(self, workload, alias):
+        super().__init__(workload, alias)
+        self.poller = Poller()
+
+    def call(self, kind, key, request):
+        def send(*words):
+            if (o := Shared.call(self, GET, key, TURN_ON, words)).outcome != OK:
+                raise OSError(o.value)
+            return o.value
+
+        o = super().call(kind, key, TURN_ON, request + (self.poller.token_for(key) if kind == FILL else []))
+        if kind != GET or o.outcome != OK or o.value is not None:
+            return o
+        return o._replace(value=self.poller.after_miss(send, key), end=now())
+
+
+SHAPES = {"threads": Threads, "pools": Pool, "shared": Shared, "polls": Polling}
 
 
 class Page:
@@ -109,7 +129,8 @@ class Page:
         self.key = "%s:%d" % ("soft" if self.is_soft else kind, number)
         self.ttl = max(1.5, 5 * load) if cause == "expiry" else 600
         self.version, self.operations, self.missed_at, self.has_slow_load = 1, [], now(), False
-        self.form, self.menu, self.index = form_of(workload.plan.seed), "menu:%d" % number, "index:%d" % number
+        self.form = "plain" if shape == "polls" else form_of(workload.plan.seed)
+        self.menu, self.index = "menu:%d" % number, "index:%d" % number
 
     def get(self, call):
         if self.form == "plain" and self.shape == "shared" and self.workload.rng.random() < 0.3:
@@ -163,7 +184,7 @@ class Page:
         while self.goes_on(began) and not w.over.is_set():
             w.run(w.rng.choice(applications).serve, self.read)
             sleep(APART)
-            if self.shape == "shared" and w.rng.random() < 0.3:
+            if self.shape in ("shared", "polls") and w.rng.random() < 0.3:
                 w.run(w.rng.choice(applications).serve, self.read_other)
         for thread in w.threads[first:]:
             thread.join()

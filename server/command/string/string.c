@@ -55,9 +55,18 @@ static enum store_status set_value(struct exec *x, const struct key *key, struct
     return status;
 }
 
-/* Executes a SET with a condition, GET, GRACE or KEEPTTL. The old value is written to the reply during the
- * edit, before the new one replaces it. If the store refuses the new value, this reply is removed again. The
- * old value is copied while the shard is locked, but only if the client asks for it. */
+static enum protect_token token_of(const struct value_options *options, const struct store_edit *edit)
+{
+    if (!options->has_token)
+        return TOKEN_NONE;
+    if (options->token == 0)
+        return TOKEN_UNCOUNTED;
+    return lease_is_valid(edit, (uint64_t)options->token) ? TOKEN_VALID : TOKEN_ENDED;
+}
+
+/* Executes a SET with a condition, GET, GRACE, LEASE or KEEPTTL. The old value is written to the reply during
+ * the edit, before the new one replaces it. If the store refuses the new value, this reply is removed again.
+ * The old value is copied while the shard is locked, but only if the client asks for it. */
 static void set_carefully(struct exec *x, const struct key *key, struct slice value,
                           const struct value_options *options, const struct store_tags *tags, instant expires)
 {
@@ -90,7 +99,9 @@ static void set_carefully(struct exec *x, const struct key *key, struct slice va
     if (holds) {
         if (options->ttl.option == TTL_KEEP && edit_exists(&edit))
             item.expires = edit.expires;
+        x->token = token_of(options, &edit);
         status = fill_string(x, &edit, &item, options->when == IF_ANYTHING ? FILL_PLAIN : FILL_CONDITIONAL);
+        x->token = TOKEN_NONE;
     } else if (options->when == IF_ABSENT) {
         protect_came(x, &edit, &item);
     }
@@ -136,7 +147,7 @@ void cmd_set(struct exec *x, struct request *rq)
         return;
     if (options.tags > 0)
         set_tagged(x, &key, rq, &options, expires);
-    else if (options.when == IF_ANYTHING && !options.get && !options.has_grace &&
+    else if (options.when == IF_ANYTHING && !options.get && !options.has_grace && !options.has_token &&
              options.ttl.option != TTL_KEEP)
         reply_stored(x, set_value(x, &key, rq->argv[2], expires));
     else

@@ -101,7 +101,7 @@ bool read_ttl_moment(struct exec *x, const char *command, struct ttl_choice ttl,
 
 /* ---- all of them together ---- */
 
-/* Reads GET, GRACE, TAGS and the conditions of SET. The result is like that of read_ttl_option(). */
+/* Reads GET, GRACE, LEASE, TAGS and the conditions of SET. The result is like that of read_ttl_option(). */
 static uint32_t read_set_option(const struct request *rq, uint32_t i, struct value_options *options)
 {
     struct slice word = rq->argv[i];
@@ -116,6 +116,10 @@ static uint32_t read_set_option(const struct request *rq, uint32_t i, struct val
         options->has_grace = true;
         options->grace = rq->argv[i + 1];
         return 2;
+    }
+    if (slice_is(word, "lease") && has_more) { /* not in redis; see herd/loads/polls.h */
+        options->has_token = slice_to_i64(rq->argv[i + 1], &options->token);
+        return options->has_token ? 2 : 0;
     }
     if (is_tag_word(word)) { /* not in redis; see docs/INVALIDATION.md */
         options->tags = i + 1;

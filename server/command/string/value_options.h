@@ -65,6 +65,8 @@ struct value_options {
     bool has_grace;
     struct slice grace; /* the argument of GRACE */
     uint32_t grace_ms;
+    bool has_token;
+    int64_t token; /* the argument of LEASE */
     uint32_t tags; /* the first argument after TAGS, which must be the last option; 0: there is no TAGS */
 };
 

@@ -336,6 +336,7 @@ static void append(struct row *r, const struct fetching_by *by)
                                       .drops = (uint32_t)by->drops};
     r->last_miss = by->now;
     r->answered = false;
+    r->atomic = by->transaction != 0;
     r->refreshes = by->refreshes;
     r->pooled = by->pooled;
     r->copies = by->copies;
@@ -514,14 +515,14 @@ enum fetching_answer fetching_missed(struct fetching *f, const struct fetching_b
         add(r, by, miss);
         return FETCH_SENT;
     }
-    own = row_find_sent(r, by->client) >= 0;
+    own = !by->polls && row_find_sent(r, by->client) >= 0;
     was_small = pools_is_used_up(&r->pool);
     if (asks_again(r, by)) {
         if (by->copies) /* it may be another thread after all, whose stale value must be refused, too */
             append(r, by);
         return FETCH_AGAIN;
     }
-    is_free = pools_keep_free(f->pools, &r->pool, by);
+    is_free = !by->polls && pools_keep_free(f->pools, &r->pool, by);
     if (may_wait && !is_free && must_wait(r, by, own, &miss->until)) {
         if (!by->waits)
             r->pool.joined_ms = (uint16_t)by->now.ms;
@@ -530,7 +531,7 @@ enum fetching_answer fetching_missed(struct fetching *f, const struct fetching_b
     add(r, by, miss);
     r->blocked |= own && ((by->blocked && !by->waits) || pools_is_used_up(&r->pool));
     r->asked_again |= own && by->waits;
-    if (by->waits && !is_free)
+    if (by->waits && !is_free && !by->polls)
         pools_released(f->pools, &r->pool, by, own && by->blocked);
     if (by->waits && (waited >= by->late.ms || waited >= by->max_wait.ms)) {
         miss->wasted_wait = !r->wasted_wait && r->slow_ms == 0;
@@ -653,6 +654,14 @@ bool fetching_is_loaded(struct fetching *f, const struct fetching_by *by)
            (!by->looks_twice || row_find_sent(r, by->client) < 0);
 }
 
+bool fetching_is_idle(struct fetching *f, const struct fetching_by *by)
+{
+    LOCKED(&set_of(f, by->key)->lock);
+    const struct row *r = find(f, by);
+
+    return r == NULL || row_fetches(r) == 0 || since(by->now, r->last_miss).ms >= by->brief.ms;
+}
+
 bool fetching_may_be_old(struct fetching *f, const struct fetching_by *by)
 {
     LOCKED(&set_of(f, by->key)->lock);
@@ -699,7 +708,7 @@ static void measure(struct row *r, const struct fetching_by *by, bool twice, str
     r->owed = (r->owed - s->answers) & 7;
     s->teaches = r->teaches || s->answers > 0 || r->wasted_wait || r->asked_again || s->gains;
     if (r->values < VALUES_MAX && ++r->values >= by->first + 2) {
-        v->crowd = r->blocked ? CROWD_BLOCKED : CROWD_LOADED;
+        v->crowd = r->atomic ? CROWD_ATOMIC : r->blocked ? CROWD_BLOCKED : CROWD_LOADED;
         r->values = VALUES_MAX;
     }
 }

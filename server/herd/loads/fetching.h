@@ -115,6 +115,7 @@ struct fetching_by {
     bool takes_old;   /* the request gets an old value instead of waiting, so it loses no time */
     bool refreshes;   /* the key still has a value; see refresh.h */
     bool blocked;     /* the request cannot wait, because its connection is needed for other requests */
+    bool polls;       /* the request occupies no connection while it waits; see polls.h */
     bool teaches;     /* if this miss begins a load, the caller wants to learn from it (fill_profiles.h) */
     uint32_t waiting; /* how many requests wait for the key */
     bool waits;       /* the request has been waiting for this key */
@@ -190,6 +191,9 @@ bool fetching_has(struct fetching *fetching, uint64_t key, uint64_t client);
 /* Returns true if a request for this key would have to wait. Changes nothing. */
 bool fetching_is_loaded(struct fetching *fetching, const struct fetching_by *by);
 
+/* Returns true if no load of the key is under way, or if all of them are overdue. */
+bool fetching_is_idle(struct fetching *fetching, const struct fetching_by *by);
+
 /* Returns true if a value that comes now may be refused, because the key or some group was invalidated while
  * a client was loading the key. */
 bool fetching_may_be_old(struct fetching *fetching, const struct fetching_by *by);
@@ -210,8 +214,8 @@ struct fetching_value {
     bool ends_fetch; /* the miss is recent. Only then is the rest set */
     struct fill_sample sample;
     /* One value of a load reports that too many clients have loaded the key, and if their connections have
-     * kept them from waiting. */
-    enum { CROWD_NONE, CROWD_LOADED, CROWD_BLOCKED } crowd;
+     * kept them from waiting, or their transactions. */
+    enum { CROWD_NONE, CROWD_LOADED, CROWD_BLOCKED, CROWD_ATOMIC } crowd;
     enum lock_sign sign;
     unsigned spare; /* how many other fetches are under way */
     instant last_miss;

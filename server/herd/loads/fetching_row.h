@@ -54,6 +54,7 @@ struct row {
     bool lock_passed : 1; /* if the application has a lock, its holder has got it after the last delete */
     uint8_t unfilled : 2; /* how many clients in a row have stored no value although they were sent */
     bool reloads : 1;     /* one of the fetches may be a reload, see reload.h */
+    bool atomic : 1;      /* the last miss was part of a transaction */
     struct pool_watch pool;
     struct sent sent[ROW_SENT]; /* the oldest is the first */
 };

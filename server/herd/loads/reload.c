@@ -44,16 +44,32 @@ static bool is_due(const struct exec *x, const struct key *key)
            recent_keys_has(&x->server->herd->filled, key->hash, s->parked_first, (span){0});
 }
 
+bool reload_send_now(struct exec *x, const struct key *key, const struct known *k)
+{
+    if (!refresh_may_hide(x, key, k->rule) || !protect_send_again(x, key, k))
+        return false;
+    recent_keys_remove(&x->server->herd->filled, key->hash);
+    refresh_note_hidden(x, key);
+    counter_add(x->counters, herd_reloads, 1);
+    return true;
+}
+
 bool reload_send_slow(struct exec *x, const struct key *key)
 {
     struct known k;
 
     if (!is_due(x, key) || protect_fetching(x) == NULL || !known_find(x, key, &k) ||
-        !refresh_may_hide(x, key, k.rule) || !protect_send_again(x, key, &k))
+        !reload_send_now(x, key, &k))
         return false;
-    recent_keys_remove(&x->server->herd->filled, key->hash);
-    refresh_note_hidden(x, key);
     x->reloader = places_owner(x);
-    counter_add(x->counters, herd_reloads, 1);
     return true;
+}
+
+int64_t reload_late_ms(const struct exec *x, const struct key *key, const struct known *k, int64_t took_ms,
+                       int64_t waited_ms)
+{
+    bool is_open = k->rule->reloads &&
+                   recent_keys_has(&x->server->herd->filled, key->hash, x->steady, (span){waited_ms});
+
+    return is_open ? took_ms - took_ms / FETCHING_BURST_PART : 0;
 }

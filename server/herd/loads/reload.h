@@ -33,4 +33,11 @@ static inline bool reload_send(struct exec *x, const struct key *key)
 /* Returns true if this request or its pipeline has got such a miss. */
 bool reload_was_sent(const struct exec *x);
 
+/* Readers that poll are in no queue, so one of those that came late reloads the key. Returns how long such a
+ * reader has waited at most, or 0 if the value that has come within `waited_ms` needs no reload. */
+int64_t reload_late_ms(const struct exec *x, const struct key *key, const struct known *known,
+                       int64_t took_ms, int64_t waited_ms);
+/* Sends this client to reload the key. Returns false if it must not get a miss. */
+bool reload_send_now(struct exec *x, const struct key *key, const struct known *known);
+
 #endif

@@ -27,7 +27,7 @@ struct worker;
 static inline uint64_t call_asker(const struct session *s)
 {
     return address_of(s) | PEER_ASKER_YIELDS | (s->asked_version ? PEER_ASKER_VERSION : 0) |
-           (uint64_t)s->library << PEER_ASKER_LIBRARY_SHIFT |
+           (s->polls ? PEER_ASKER_POLLS : 0) | (uint64_t)s->library << PEER_ASKER_LIBRARY_SHIFT |
            (uint64_t)s->address_hash << PEER_ASKER_ADDRESS_SHIFT;
 }
 

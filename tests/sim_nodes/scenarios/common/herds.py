@@ -3,6 +3,7 @@ import collections
 import itertools
 
 from machine import Event, now, sleep
+from polling import TURN_ON, Poller
 
 READERS = 24
 NUMBERS = itertools.count()
@@ -45,6 +46,19 @@ class Multiplexed:
         reply = self.client.receive()
         mine.set()
         return reply
+
+
+class Polling(Poller):
+    """Like Multiplexed, but with the Node.js hook."""
+
+    def __init__(self, s, k=1):
+        super().__init__()
+        self.send = Multiplexed(s, k)
+        self.send(*TURN_ON)
+
+    def __call__(self, command, key, *rest):
+        reply = self.send(command, key, *rest, *(self.token_for(key) if command == "SET" else []))
+        return self.after_miss(self.send, key) if command == "GET" and reply is None else reply
 
 
 def new_key(s, kind):

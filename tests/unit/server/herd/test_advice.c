@@ -49,6 +49,23 @@ static void hashed_keys_are_counted_together(void **state)
     assert_string_equal(advice.kinds[1].glob, "front_page");
 }
 
+static void bare_hashes_of_one_length_are_one_kind(void **state)
+{
+    char longest[129] = {0};
+
+    (void)state;
+    advice.len = 0;
+    advice_note(&advice, slice_of("9c28fcf70883e765"), old);
+    advice_note(&advice, slice_of("deadbeefdeadbeef"), old);
+    advice_note(&advice, slice_of("3F2504E0-4F89-11D3-9A0C-0305E82C3301"), old);
+    advice_note(&advice, slice_of(memset(longest, 'a', sizeof longest - 1)), old);
+    assert_int_equal(advice.len, 3);
+    assert_string_equal(advice.kinds[0].glob, "[0-9a-f][0-9a-f][0-9a-f][0-9a-f]????????????");
+    assert_false(advice.kinds[0].is_key);
+    assert_memory_equal(advice.kinds[1].glob, "[0-9A-F]", 8);
+    assert_string_equal(advice.kinds[2].glob + ADVICE_GLOB_MAX - 3, "?*");
+}
+
 static void a_new_kind_replaces_the_one_with_the_oldest_event(void **state)
 {
     (void)state;
@@ -91,6 +108,7 @@ int main(void)
         cmocka_unit_test(similar_keys_are_counted_together),
         cmocka_unit_test(a_pattern_needs_no_quotes_and_has_no_special_characters),
         cmocka_unit_test(hashed_keys_are_counted_together),
+        cmocka_unit_test(bare_hashes_of_one_length_are_one_kind),
         cmocka_unit_test(a_new_kind_replaces_the_one_with_the_oldest_event),
         cmocka_unit_test(each_text_has_room_for_the_longest_pattern),
     };
