@@ -19,20 +19,23 @@ is_documented()
     cmp "$SOURCE/LICENSE" "$2/LICENSE" && cmp "$SOURCE/docs/adapters/$1/README.md" "$2/README.md"
 }
 
-# installs PACKAGE: a new application can call cached(), finds its types, and gets no other source file.
+# installs PACKAGE: a new application can load the hook and call cached(), finds its types, and gets no other source file.
 installs()
 {
-    mkdir app
+    mkdir app dependency
+    echo '{"name": "require-in-the-middle", "version": "8.0.1"}' >dependency/package.json
+    echo 'exports.Hook = function (libraries) { console.log(libraries[0]); };' >dependency/index.js
     cd app || return
     echo '{}' >package.json
-    npm install --no-audit --no-fund "$1"
-    run node --input-type=module -e "
+    npm install --no-audit --no-fund ../dependency "$1"
+    NODE_OPTIONS='--import corral-cached/register' run node --input-type=module -e "
         import { cached } from 'corral-cached';
         console.log(await cached({ call: async () => ['state', 'live', 'value', 'hello'] }, 'key', 60, null));"
-    [ "$output" = hello ]
+    [ "${lines[*]}" = "ioredis hello" ]
     cd node_modules/corral-cached || return
     grep -q 'export function cached' "$(node -p 'require("./package.json").types')"
-    [ -z "$(find . -type f ! -name 'cached.*' ! -name package.json ! -name README.md ! -name LICENSE)" ]
+    [ -z "$(find . -type f ! -name '*.mjs' ! -name cached.d.mts ! -name package.json ! -name README.md ! -name LICENSE)" ]
+    [ -z "$(find . -path '*/nextjs/*.mjs')" ]
 }
 
 @test "corral-cached installs from a packed tarball" {

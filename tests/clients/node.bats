@@ -150,3 +150,59 @@ node_script()
     needs memcached
     CLIENTS_AGAINST=real node_script cached_clients.mjs
 }
+
+# Readers of *page:* wait for as long as a test may take.
+HOOK_OPTIONS=(--lease-max-ms 600000 --herd-protect
+    '*page:* park 60000 lease 60000 reload off; *failing:* lease 50; *soft:* deletes soft lease 60000 grace 60000')
+
+hooked()
+{
+    NODE_OPTIONS="--import $MODULES/register.mjs" passes node "$MODULES/$1" "${@:2}"
+}
+
+@test "the hook protects each kind of client" {
+    export SENTINEL_PORT
+    SENTINEL_PORT=$(free_port)
+    start_cluster 1 --sentinel-port "$SENTINEL_PORT" --sentinel-replica-port "$(free_port)" "${HOOK_OPTIONS[@]}"
+    REDIS_PORT=$PORT CLUSTER_PORT=${CLIENT_PORTS[0]} hooked hook.mjs
+}
+
+@test "the hook protects clients of three nodes" {
+    serve_cluster "${HOOK_OPTIONS[@]}"
+    NODE_PORTS=${PORTS[*]} hooked hook.mjs ioredis ioredis-cluster ioredis-cluster-automatic node-redis node-redis-cluster
+}
+
+@test "the hook follows rules, users, databases and reconnects" {
+    serve "${HOOK_OPTIONS[@]}"
+    hooked hook_connections.mjs
+}
+
+@test "the hook changes nothing with a Redis server" {
+    needs redis-server
+    needs memcached
+    CLIENTS_AGAINST=real serve
+    hooked hook_redis.cjs
+}
+
+@test "the hook changes nothing in a version that it does not know" {
+    mkdir -p "$BATS_TEST_TMPDIR/node_modules/ioredis/built"
+    cd "$BATS_TEST_TMPDIR/node_modules/ioredis"
+    echo '{"name": "ioredis", "version": "99.0.0", "main": "built/index.js"}' >package.json
+    echo 'require("./Redis"); require("./Pipeline");' >built/index.js
+    touch built/{Redis,Pipeline}.js
+    run node --import "$MODULES/register.mjs" -e 'require("ioredis")'
+    [ "$status" = 0 ]
+    is 1 grep -c 'ioredis 99.0.0 gets no stampede protection' <<<"$output"
+}
+
+@test "libraries, sessions, limits and queues work with the hook" {
+    serve --herd-protect 'page:*; keyv*'
+    for script in "ioredis.mjs 3" "redis.mjs 3" "keyv.mjs redis" session.mjs limits.mjs leases.mjs; do
+        is OK cli FLUSHALL
+        # shellcheck disable=SC2086
+        hooked $script
+    done
+    serve --herd-protect '*' --keep db:0 # kept keys are never protected, but the hook does not know them
+    hooked queues.mjs "$PORT" "$PORT"
+    hooked session.mjs
+}

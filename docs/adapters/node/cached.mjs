@@ -7,14 +7,11 @@
 // share only their polls, and never the result of load().
 // If load() throws, its caller gets the error, and the next caller loads the value. Errors of the client are thrown, too.
 
-const POLL_MS = 20;
-
-/** For each client, a map from a key to its next poll, which has not been sent yet. */
-const nextPolls = new WeakMap();
+import { asLease, poll } from './polls.mjs';
 
 export async function cached(redis, key, seconds, load) {
   let lease = await getLease(redis, key);
-  while (lease.state === 'filling' || lease.taken) lease = await poll(redis, key);
+  while (lease.state === 'filling' || lease.taken) lease = await poll(redis, key, () => getLease(redis, key));
   if (lease.state === 'live' || lease.state === 'negative') return lease.value;
   lease.taken = true; // the other callers that share this reply keep waiting
   try {
@@ -41,26 +38,11 @@ function asStored(value) {
   throw new TypeError('cached(): load() must return a string or null. Convert other values, for example with JSON.stringify()');
 }
 
-/** All callers that wait for a key share one request. None joins it after it was sent, so no reply is older than a call. */
-function poll(redis, key) {
-  if (!nextPolls.has(redis)) nextPolls.set(redis, new Map());
-  const polls = nextPolls.get(redis);
-  if (!polls.has(key)) {
-    polls.set(key, new Promise((done) => setTimeout(done, POLL_MS)).then(() => {
-      polls.delete(key);
-      return getLease(redis, key);
-    }));
-  }
-  return polls.get(key);
-}
-
 /** Returns the reply of GETLEASE as an object. A Redis server has no leases, so each caller loads the value there. */
 async function getLease(redis, key) {
   const askedAt = performance.now();
   try {
-    const reply = await send(redis, 'GETLEASE', key);
-    if (!Array.isArray(reply)) return { ...reply, askedAt };
-    return { ...Object.fromEntries(reply.flatMap((word, i) => (i % 2 === 0 ? [[word, reply[i + 1]]] : []))), askedAt };
+    return { ...asLease(await send(redis, 'GETLEASE', key)), askedAt };
   } catch (error) {
     if (!/unknown command/i.test(error.message)) throw error;
     const value = await (isIoredis(redis) ? redis.get(key) : send(redis, 'GET', key));

@@ -11,11 +11,17 @@ export const LARGE = '0123456789abcdef'.repeat(60000); // 960 kB, within memcach
 export const KEY = 'ключ:größe:鍵';
 
 let failed = 0;
+let context = '';
+
+// Sets the text that begins each further message.
+export function checking(text) {
+  context = `${text}: `;
+}
 
 export function same(what, got, want) {
   if (isDeepStrictEqual(got, want)) return;
   failed++;
-  console.log(`${what}: got ${short(got)}, wanted ${short(want)}`);
+  console.log(`${context}${what}: got ${short(got)}, wanted ${short(want)}`);
 }
 
 export function between(what, got, low, high) {
@@ -50,7 +56,7 @@ export async function life(...chapters) {
       await chapter();
     } catch (error) {
       failed++;
-      console.log(`${chapter.name}: ${error.stack}`);
+      console.log(`${context}${chapter.name}: ${error.stack}`);
     }
   }
   process.exit(failed ? 1 : 0);
