@@ -29,8 +29,10 @@ def figures(row: Row, setup: Setup, ours: list[Pages], theirs: list[Pages]) -> I
             value, seeds = mean(map(measure, ours)), [measure(pages) for pages in theirs]
             noise = max(seeds) - min(seeds)
             yield Figure(f"{measure.__name__} per seed", value, mean(seeds) + noise, value <= mean(seeds) + resolution)
-    elif row.can_wait:
+    elif row.can_wait or setup.has_hook:
         yield Figure("largest_stampede", max(map(largest_stampede, ours)), row.queries_max)
+    if setup.has_hook:
+        yield Figure("stale_pages", stale_pages(together(ours)), 0)
     query_ms = 1000 * max(page.visit.query_s for page in together(theirs))
     yield Figure("slowest_ms", slowest_ms(together(ours)), slowest_ms(together(theirs)) + query_ms)
 

@@ -13,11 +13,13 @@ class Setup:
     name: str
     nodes: int
     has_rule: bool = False
+    has_hook: bool = False
 
 
 REFERENCE = Setup("Redis or memcached", 0)
-SETUPS = [REFERENCE, Setup("no rule", 1), Setup("no rule, three nodes", 3), Setup("rule", 1, True),
-          Setup("rule, three nodes", 3, True)]
+WITH_RULE = [Setup("rule", 1, True), Setup("rule, three nodes", 3, True)]
+SETUPS = [REFERENCE, Setup("no rule", 1), Setup("no rule, three nodes", 3), *WITH_RULE]
+HOOK_SETUPS = [REFERENCE, *WITH_RULE, Setup("hook", 1, True, True), Setup("hook, three nodes", 3, True, True)]
 
 
 @dataclass
@@ -103,8 +105,8 @@ def table_line(row: Row, results: Results) -> str:
         return "{} / {}, {} / {}, {}".format(*values) if len(set(values)) > 1 else str(values[0])
 
     figures = queries, stale_pages, lost_edits, errors, slowest_ms
-    columns = [[figure(together(results[setup])) for setup in SETUPS] for figure in figures]
-    columns.insert(1, [max(map(largest_stampede, results[setup])) for setup in SETUPS])
-    columns.insert(-1, [round(mean(map(p99_ms, results[setup]))) for setup in SETUPS])
-    columns.append([largest_delay_ms(together(results[setup]), together(results[REFERENCE])) for setup in SETUPS])
+    columns = [[figure(together(results[setup])) for setup in results] for figure in figures]
+    columns.insert(1, [max(map(largest_stampede, results[setup])) for setup in results])
+    columns.insert(-1, [round(mean(map(p99_ms, results[setup]))) for setup in results])
+    columns.append([largest_delay_ms(together(results[setup]), together(results[REFERENCE])) for setup in results])
     return f"| {row.name} | {' | '.join(map(cell, columns))} |"

@@ -1,5 +1,5 @@
 """rows.py - the sites, and what is measured with each."""
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 from workload import Workload, burst, edit, expiry, late_commit, new, not_found, race, slow
@@ -14,6 +14,8 @@ class Site:
     source: str
     protocol: str = "redis"
     threads: int = 1  # in each worker of Gunicorn
+    needs_hook: bool = False  # its readers share a connection, and it cannot call cached()
+    build: str = ""  # the file that runs, if it is not the source
 
 
 @dataclass(frozen=True)
@@ -21,7 +23,7 @@ class Row:
     site: Site
     workload: Workload
     view: str = "read"
-    can_wait: bool = True  # If not, a rule need not save queries, but it must still do no harm.
+    can_wait: bool = True  # If not, a rule alone need not save queries, but it must still do no harm.
 
     @property
     def section(self) -> str:
@@ -45,10 +47,19 @@ SYMFONY = Site("symfony", "Symfony", "symfony_site.php")
 FLASK = Site("flask", "Flask, dogpile.cache", "flask_site.py")
 FLASK_THREADS = Site("flask-threads", "Flask, dogpile.cache", "flask_site.py", threads=16)
 NODE = Site("node", "Node.js, Keyv", "node_site.mjs")
+HOOKED = "NestJS, Apollo Server, Nitro, BentoCache"
+NEST = Site("nest", HOOKED, "nest_site.mjs", needs_hook=True)
+APOLLO = Site("apollo", HOOKED, "apollo_site.mjs", needs_hook=True)
+NITRO = Site("nitro", HOOKED, "nitro_site.mjs", needs_hook=True, build="nitro/server/index.mjs")
+BENTO = Site("bento", HOOKED, "bento_site.mjs", needs_hook=True)
 
 
 def usual_rows(site: Site) -> list[Row]:
     return [Row(site, burst), Row(site, expiry), Row(site, edit), Row(site, race)]
+
+
+def hook_rows(site: Site) -> list[Row]:
+    return [replace(row, can_wait=False) for row in [Row(site, new), *usual_rows(site)]]
 
 
 ROWS = [
@@ -76,4 +87,8 @@ ROWS = [
     Row(NODE, race, can_wait=False),
     Row(NODE, burst, "cached"),
     Row(NODE, edit, "cached"),
+    *hook_rows(NEST),
+    *hook_rows(APOLLO),
+    *hook_rows(NITRO),
+    *hook_rows(BENTO),
 ]

@@ -13,6 +13,7 @@ from rows import SOURCES, Site
 from workload import MACHINES
 
 WORKERS = 16
+NODE_SITES = SOURCES.parents[2] / "obj/apps"
 
 
 def installed(program: str) -> str:
@@ -75,11 +76,12 @@ def start_cache(site: Site, setup: Setup, rules: list[list[str]], cleanup: ExitS
 class WebServer(Process):
     """It always gets SIGTERM, also if the benchmark is killed, because its workers would survive a SIGKILL."""
 
-    def __init__(self, site: Site, database: Database, cache_ports: list[int]) -> None:
+    def __init__(self, site: Site, setup: Setup, database: Database, cache_ports: list[int]) -> None:
         self.source, self.database = SOURCES / site.source, database
         program = {".py": "gunicorn", ".rb": "ruby", ".php": "php-cgi", ".mjs": "node"}[self.source.suffix]
         super().__init__(installed(program))
-        [self.port] = self.take_ports(1)
+        self.ports = self.take_ports(MACHINES if program == "node" else 1)  # each process of Node.js has its own
+        self.port = self.ports[0]
         self.prefix = ["setpriv", "--pdeathsig", "TERM", "env", f"HOME={self.directory}", f"PORT={self.port}",
                        f"DB_SOCKET={database.socket}", f"PROTOCOL={site.protocol}",
                        "CACHE_PORTS=" + " ".join(map(str, cache_ports))]
@@ -92,10 +94,13 @@ class WebServer(Process):
             self.arguments = ["-b", f"127.0.0.1:{self.port}", "-d", "cgi.force_redirect=0", "-d", "opcache.validate_timestamps=0",
                               "-d", "opcache.file_update_protection=0"]
         else:
-            self.arguments = [self.source]
+            self.prefix += ["HOST=127.0.0.1", "NODE_ENV=production"]
+            self.arguments = [NODE_SITES / "machines.mjs", site.build or site.source,
+                              *["--import", "corral-cached/register"] * setup.has_hook]
 
     def is_ready(self) -> bool:
-        socket.create_connection(("127.0.0.1", self.port)).close()
+        for port in self.ports:
+            socket.create_connection(("127.0.0.1", port)).close()
         return True
 
     def close(self) -> None:

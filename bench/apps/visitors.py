@@ -30,7 +30,8 @@ async def exchange(port: int, request: bytes) -> bytes:
 
 async def get_http(server: WebServer, path: str, headers: dict[str, object]) -> bytes:
     lines = [f"GET {path} HTTP/1.0", *(f"{name}: {value}" for name, value in headers.items()), "", ""]
-    return await exchange(server.port, "\r\n".join(lines).encode())
+    port = server.ports[int(str(headers["Machine"])) % len(server.ports)]
+    return await exchange(port, "\r\n".join(lines).encode())
 
 
 async def get_fastcgi(server: WebServer, path: str, headers: dict[str, object]) -> bytes:

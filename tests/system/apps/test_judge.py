@@ -7,7 +7,7 @@ from random import Random
 sys.path.insert(1, str(Path(__file__).resolve().parents[3] / "bench/apps"))
 from judge import close_calls, judge  # noqa: E402
 from recipes import MANUAL, RecipeError, rules_for  # noqa: E402
-from results import SETUPS, Page, count_queries, largest_stampede  # noqa: E402
+from results import HOOK_SETUPS, SETUPS, Page, count_queries, largest_stampede  # noqa: E402
 from rows import RAILS, ROWS, Row  # noqa: E402
 from workload import burst, expiry, new, race  # noqa: E402
 
@@ -17,7 +17,7 @@ NO_RULE, RULE = SETUPS[2], SETUPS[4]
 def misses(workload, setups, pages, can_wait=True, **changes):
     """Judges a run in which only the first visit has a query, after these changes to some pages of the last seed."""
     results = {setup: [[Page(visit, ms=250, queries=int(k == 0)) for k, visit in enumerate(workload(Random(seed)))]
-                       for seed in range(3)] for setup in SETUPS}
+                       for seed in range(3)] for setup in [*SETUPS, *setups]}
     for setup in setups:
         for k in pages:
             vars(results[setup][-1][k]).update(changes)
@@ -52,6 +52,10 @@ class Judge(unittest.TestCase):
             count_queries(pages, {k: [position] for k, position in enumerate(positions)})
             self.assertEqual(largest_stampede(pages), largest)
         self.assertEqual(misses(race, [RULE], [1, 2], queries=1), ["largest_stampede"])
+
+    def test_with_the_hook_readers_can_wait_and_see_no_stale_page(self):
+        self.assertEqual(misses(new, HOOK_SETUPS[-1:], [1, 2], can_wait=False, queries=1), ["largest_stampede"])
+        self.assertEqual(misses(new, HOOK_SETUPS[-1:], [1], can_wait=False, is_stale=True), ["stale_pages"])
 
     def test_each_stampede_counts(self):
         self.assertEqual(misses(burst, [RULE], [10], queries=1), [])
