@@ -10,7 +10,7 @@
 
 enum { MEASUREMENTS = 50, TRIPS = 200 };
 
-static _Alignas(64) _Atomic unsigned line;
+static alignas(64) _Atomic unsigned line;
 
 static void run_on(int core)
 {

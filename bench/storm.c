@@ -12,7 +12,6 @@
 #include <openssl/ssl.h>
 #include <pthread.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -38,7 +37,7 @@ static _Atomic int back;
 static _Atomic bool over;
 static double took_s;
 
-static _Noreturn void die(const char *what)
+[[noreturn]] static void die(const char *what)
 {
     perror(what);
     exit(1);

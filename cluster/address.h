@@ -4,7 +4,6 @@
 #ifndef CORRAL_ADDRESS_H
 #define CORRAL_ADDRESS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>

@@ -430,7 +430,7 @@ static void on_unreachable(void *owner, const struct address *whom)
 {
     struct cluster *c = owner;
 
-    c->member_user.unreachable(c->member_user.owner, whom);
+    c->member_user.cannot_reach(c->member_user.owner, whom);
 }
 
 static void on_stream_message(void *owner, uint64_t stream, const struct message_sender *from,

@@ -38,7 +38,7 @@ static bool reserve(struct text *text, size_t bytes)
 /* Returns ROOM_MAX writable bytes. After a failure, these bytes are not part of the text. */
 static uint8_t *room(struct text *text)
 {
-    static _Thread_local uint8_t nowhere[ROOM_MAX];
+    static thread_local uint8_t nowhere[ROOM_MAX];
 
     return reserve(text, ROOM_MAX) ? text->data + text->len : nowhere;
 }

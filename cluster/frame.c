@@ -16,8 +16,8 @@ enum {
     ALONG = HEADER + 16 + 4 + 1 + STREAM_PART,
     WAYS = 4 /* if more senders have the same hash, one of them is forgotten */
 };
-_Static_assert(AT_COUNTER + 8 == HEADER, "");
-_Static_assert(NONCE == 8 + 8 + 8, "");
+static_assert(AT_COUNTER + 8 == HEADER, "");
+static_assert(NONCE == 8 + 8 + 8, "");
 
 struct sender {
     struct node_id id;

@@ -7,7 +7,6 @@
 #ifndef CORRAL_KEYRING_H
 #define CORRAL_KEYRING_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

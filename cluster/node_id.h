@@ -4,7 +4,6 @@
 #ifndef CORRAL_NODE_ID_H
 #define CORRAL_NODE_ID_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

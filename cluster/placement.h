@@ -8,7 +8,6 @@
 #ifndef CORRAL_PLACEMENT_H
 #define CORRAL_PLACEMENT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -13,7 +13,6 @@
 #ifndef CORRAL_TRANSPORT_H
 #define CORRAL_TRANSPORT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "cluster/address.h"
@@ -66,7 +65,7 @@ struct transport_user {
     void *owner;
     void (*datagram)(void *owner, const struct message_sender *from, struct slice bytes);
     /* The machine at this address reported that no process listens on the port. */
-    void (*unreachable)(void *owner, const struct address *whom);
+    void (*cannot_reach)(void *owner, const struct address *whom);
     void (*stream_message)(void *owner, uint64_t stream, const struct message_sender *from,
                            struct slice message);
     void (*stream_ended)(void *owner, uint64_t stream, enum stream_end why);

@@ -1,6 +1,8 @@
 /* bytes.c - converts numbers to text and back, independent of the locale. */
 #include "protocol/bytes.h"
 
+#include <stdckdint.h>
+
 /* Returns false if the text is empty, contains another byte than a digit, or does not fit into 64 bits. */
 static bool digits_to_u64(const uint8_t *p, size_t len, uint64_t *out)
 {
@@ -18,8 +20,7 @@ static bool digits_to_u64(const uint8_t *p, size_t len, uint64_t *out)
     }
     for (; i < len; i++) {
         uint8_t d = (uint8_t)(p[i] - '0');
-        if (d > 9 || __builtin_mul_overflow(v, (uint64_t)10, &v) ||
-            __builtin_add_overflow(v, (uint64_t)d, &v))
+        if (d > 9 || ckd_mul(&v, v, (uint64_t)10) || ckd_add(&v, v, (uint64_t)d))
             return false;
     }
     *out = v;

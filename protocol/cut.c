@@ -1,5 +1,7 @@
 #include "protocol/cut.h"
 
+#include <stdckdint.h>
+
 /* Cuts off a line, which ends with CR LF. *line is the line without CR LF. */
 static bool cut_line(struct slice *left, struct slice *line)
 {
@@ -46,7 +48,7 @@ static bool skip_reply(struct slice *left, unsigned depth)
     }
     if (!number_after_type(line, &number) || number < -1 || depth == 0)
         return false;
-    if (line.data[0] == '%' && __builtin_mul_overflow(number, (int64_t)2, &number))
+    if (line.data[0] == '%' && ckd_mul(&number, number, (int64_t)2))
         return false;
     while (number-- > 0) {
         if (!skip_reply(left, depth - 1))

@@ -16,7 +16,7 @@
 
 static const char *program = "corral-load";
 
-_Noreturn void arg_error(const char *format, ...)
+[[noreturn]] void arg_error(const char *format, ...)
 {
     va_list args;
     char text[LOG_TEXT_MAX];
@@ -44,7 +44,7 @@ static void print_option(const char *name, const char *argument, const char *hel
     putchar('\n');
 }
 
-static _Noreturn void print_help(const struct arg_table *table)
+[[noreturn]] static void print_help(const struct arg_table *table)
 {
     printf("%s\n\n", table->intro);
     for (const struct arg_row *row = table->rows; row->name != NULL; row++)
@@ -114,7 +114,7 @@ static void take_value(const struct arg_row *row, char *text)
     }
 }
 
-static _Noreturn void refuse_unknown(const struct option *names, const char *word)
+[[noreturn]] static void refuse_unknown(const struct option *names, const char *word)
 {
     char name[64];
     struct nearest near;

@@ -2,7 +2,6 @@
 #ifndef CORRAL_BENCH_LOAD_ARGS_H
 #define CORRAL_BENCH_LOAD_ARGS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct arg_row {
@@ -34,7 +33,7 @@ struct arg_table {
  * front of argv, and returns their number. Like all functions here, prints an error and exits with 2 if
  * something is wrong. */
 int args_read(const struct arg_table *table, int argc, char **argv);
-__attribute__((format(printf, 1, 2))) _Noreturn void arg_error(const char *format, ...);
+[[noreturn]] __attribute__((format(printf, 1, 2))) void arg_error(const char *format, ...);
 double arg_real(const char *name, const char *text, double min, double max);
 
 #endif

@@ -2,7 +2,6 @@
 #ifndef CORRAL_BENCH_LOAD_CPU_H
 #define CORRAL_BENCH_LOAD_CPU_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -8,7 +8,6 @@
 #include "bench/load/request.h"
 #include "bench/trace/read.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -6,7 +6,6 @@
 #include "bench/load/pick.h"
 
 #include <math.h>
-#include <stdbool.h>
 #include <stdlib.h>
 
 struct cell {

@@ -3,7 +3,6 @@
 #include "server/base/encoding.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -5,6 +5,8 @@
 #ifndef CORRAL_BENCH_LOAD_WORDS_H
 #define CORRAL_BENCH_LOAD_WORDS_H
 
+#include <stdckdint.h>
+
 #include "protocol/bytes.h"
 
 static inline bool is_text(struct slice s, const char *text)
@@ -50,8 +52,8 @@ static inline bool to_unsigned(struct slice s, uint64_t *out)
     if (s.len == 0 || s.len > 20)
         return false;
     for (size_t i = 0; i < s.len; i++) {
-        if (s.data[i] < '0' || s.data[i] > '9' || __builtin_mul_overflow(value, 10, &value) ||
-            __builtin_add_overflow(value, (uint64_t)(s.data[i] - '0'), &value))
+        if (s.data[i] < '0' || s.data[i] > '9' || ckd_mul(&value, value, 10) ||
+            ckd_add(&value, value, (uint64_t)(s.data[i] - '0')))
             return false;
     }
     *out = value;

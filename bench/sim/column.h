@@ -3,7 +3,6 @@
 #ifndef CORRAL_BENCH_SIM_COLUMN_H
 #define CORRAL_BENCH_SIM_COLUMN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* An array is empty if all fields are zero. */

@@ -18,7 +18,6 @@
 #include "bench/sim/replay.h"
 #include "server/base/check.h"
 
-#include <stdbool.h>
 #include <stdlib.h>
 
 enum { LEVELS_MAX = 6, AHEAD = 16 }; /* 64^6 is more than 2^32 requests */

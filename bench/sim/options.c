@@ -35,7 +35,7 @@ const struct evict_type sim_optimum = {.name = "optimum"};
 static const struct evict_type *const oracles[] = {&replay_auto, &sim_belady, &sim_beladysize};
 enum { ORACLES = sizeof(oracles) / sizeof(oracles[0]) };
 
-static _Noreturn void refuse(const char *option, const char *value, const char *what)
+[[noreturn]] static void refuse(const char *option, const char *value, const char *what)
 {
     arg_error("%s '%s': %s", option, value, what);
 }

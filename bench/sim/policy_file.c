@@ -59,7 +59,7 @@ static bool compile(const char *path, const char *dir, const char *library)
 {
     enum { NOT_FOUND = 127 };
     static const char script[] =
-        "exec ${CC:-cc} -std=gnu11 -D_GNU_SOURCE -O2 -g -Wall -shared -fPIC -Wl,-Bsymbolic "
+        "exec ${CC:-cc} -std=gnu23 -D_GNU_SOURCE -O2 -g -Wall -shared -fPIC -Wl,-Bsymbolic "
         "-Werror=implicit-function-declaration -Werror=incompatible-pointer-types "
         "-I\"$1\" -o \"$2\" \"$3$4\" $CFLAGS -lm </dev/null >&2";
     const char *words[] = {

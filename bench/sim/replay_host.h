@@ -13,7 +13,7 @@
 
 /* One byte for each key contains nearly everything that a hit needs. */
 enum { REPLAY_HITS = 3, REPLAY_QUEUE = 4, REPLAY_RESIDENT = 8 };
-_Static_assert((int)REPLAY_HITS == (int)EVICT_HITS_MAX && (int)EVICT_QUEUES_MAX == 2, "they fit");
+static_assert((int)REPLAY_HITS == (int)EVICT_HITS_MAX && (int)EVICT_QUEUES_MAX == 2, "they fit");
 
 struct replay_link {
     uint32_t newer, older; /* neighbours in the queue */

@@ -8,7 +8,6 @@
  *    is taken for a long one. For such a trace, the user must set --time-unit. */
 #include "bench/sim/time_unit.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum { THREE_YEARS = 3 * 366 * 86400 };

@@ -2,8 +2,6 @@
 #ifndef CORRAL_BENCH_SIM_TRACE_FILES_H
 #define CORRAL_BENCH_SIM_TRACE_FILES_H
 
-#include <stdbool.h>
-
 struct trace_files {
     char **paths;
     unsigned count;

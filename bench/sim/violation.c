@@ -15,9 +15,9 @@
 /* A call may take this much CPU time, and more in a large cache, because check() visits all items. */
 enum { CALL_SECONDS = 2, ITEMS_PER_SECOND = 500000 };
 
-_Thread_local const struct call_log *volatile violation_suspect;
+thread_local const struct call_log *volatile violation_suspect;
 
-static _Thread_local struct {
+static thread_local struct {
     unsigned depth, seconds;
     uint64_t count; /* of the calls at the last tick */
     bool has_timer;
@@ -95,7 +95,7 @@ static void on_tick(int number)
 void violation_watch(void)
 {
     static const int crashes[] = {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGABRT};
-    static _Thread_local char spare_stack[64 << 10]; /* for an endless recursion */
+    static thread_local char spare_stack[64 << 10]; /* for an endless recursion */
     struct sigevent tick = {.sigev_notify = SIGEV_THREAD_ID, .sigev_signo = SIGVTALRM};
     stack_t stack;
 

@@ -21,13 +21,13 @@ struct call_log {
 };
 
 /* Set while this thread runs the code of a policy. */
-extern _Thread_local const struct call_log *volatile violation_suspect;
+extern thread_local const struct call_log *volatile violation_suspect;
 
 /* Between these calls, crashes and endless loops of the suspect are reported. They may be nested. */
 void violation_watch(void);
 void violation_unwatch(void);
 /* Prints what the latest call has done wrong, and the calls before it. Exits with 1. */
-_Noreturn void violation(const struct call_log *, const char *format, ...)
+[[noreturn]] void violation(const struct call_log *, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
 #endif

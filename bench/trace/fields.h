@@ -5,7 +5,6 @@
 #ifndef CORRAL_BENCH_TRACE_FIELDS_H
 #define CORRAL_BENCH_TRACE_FIELDS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -2,7 +2,6 @@
 #ifndef CORRAL_BENCH_TRACE_INPUT_H
 #define CORRAL_BENCH_TRACE_INPUT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -5,7 +5,6 @@
  * as a distance of 1. */
 #include "bench/trace/key_width.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>

@@ -3,7 +3,6 @@
 #ifndef CORRAL_BENCH_TRACE_ORDER_H
 #define CORRAL_BENCH_TRACE_ORDER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct order {

@@ -2,7 +2,6 @@
 #ifndef CORRAL_BENCH_TRACE_UNPACK_H
 #define CORRAL_BENCH_TRACE_UNPACK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct unpacker;

@@ -18,7 +18,6 @@
 #ifndef CORRAL_HOLDERS_H
 #define CORRAL_HOLDERS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "cluster/node_id.h"

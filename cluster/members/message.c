@@ -3,7 +3,7 @@
 #include "server/base/check.h"
 
 enum { RECORD_MAX = 256, SYNC_LAST = 1, SYNC_ANSWER = 2 };
-_Static_assert(RECORD_MAX + 5 + 8 * DIGEST_BUCKETS < DATAGRAM_MAX, "any message fits a datagram");
+static_assert(RECORD_MAX + 5 + 8 * DIGEST_BUCKETS < DATAGRAM_MAX, "any message fits a datagram");
 
 /* ---- texts: view.h allows the same ones ----------------------------------- */
 

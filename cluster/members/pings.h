@@ -5,7 +5,6 @@
 #ifndef CORRAL_PINGS_H
 #define CORRAL_PINGS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* This bit of a sequence number tells pings from probes. */

@@ -6,7 +6,6 @@
 #ifndef CORRAL_RUMOURS_H
 #define CORRAL_RUMOURS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { RUMOURS_END = UINT32_MAX, RUMOUR_TIMES_MAX = 32 };

@@ -130,7 +130,7 @@ static void drain_errors(struct real_transport *rt)
             if (error.ee_errno != ECONNREFUSED || !real_from_sockaddr(&to, &address))
                 continue;
             rt->counters.unreachable++;
-            rt->user.unreachable(rt->user.owner, &address);
+            rt->user.cannot_reach(rt->user.owner, &address);
         }
     }
 }

@@ -11,7 +11,6 @@
 #ifndef CORRAL_HISTORY_ID_H
 #define CORRAL_HISTORY_ID_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

@@ -50,7 +50,6 @@
 #ifndef CORRAL_VOTER_H
 #define CORRAL_VOTER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

@@ -5,7 +5,6 @@
 #ifndef CORRAL_BITS_H
 #define CORRAL_BITS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -11,7 +11,7 @@ const char *check_said(void)
     return said;
 }
 
-_Noreturn void check_failed(const char *file, int line, const char *text)
+[[noreturn]] void check_failed(const char *file, int line, const char *text)
 {
     static atomic_flag has_failed = ATOMIC_FLAG_INIT;
 

@@ -6,7 +6,7 @@
 #define CORRAL_CHECK_H
 
 /* Prints "file:line: CHECK failed: text" to stderr and aborts. Never returns. */
-_Noreturn void check_failed(const char *file, int line, const char *text);
+[[noreturn]] void check_failed(const char *file, int line, const char *text);
 
 /* Returns the text that the failed CHECK has printed, or an empty string if none has failed. */
 const char *check_said(void);

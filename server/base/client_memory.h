@@ -8,7 +8,6 @@
 #define CORRAL_CLIENT_MEMORY_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

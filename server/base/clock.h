@@ -11,7 +11,7 @@
 #ifndef CORRAL_CLOCK_H
 #define CORRAL_CLOCK_H
 
-#include <stdbool.h>
+#include <stdckdint.h>
 #include <stdint.h>
 
 typedef struct {
@@ -31,7 +31,7 @@ static inline instant expiry_after(instant t, span d)
 {
     int64_t sum;
 
-    if (__builtin_add_overflow(t.ms, d.ms, &sum))
+    if (ckd_add(&sum, t.ms, d.ms))
         return (instant){d.ms > 0 ? INT64_MAX : 1};
     return (instant){sum > 0 ? sum : 1};
 }

@@ -4,7 +4,6 @@
 #ifndef CORRAL_ENCODING_H
 #define CORRAL_ENCODING_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* Returns "UTF-16LE" or "UTF-16BE" if the text begins with the two bytes of their mark, otherwise NULL. */

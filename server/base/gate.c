@@ -41,7 +41,7 @@ enum { OUTSIDE, INSIDE, INSIDE_DECLARED };
 #define NUMBER   (~(ALL_KEYS | INSISTS))
 
 struct gate_slot {
-    _Alignas(128) _Atomic uint64_t at;
+    alignas(128) _Atomic uint64_t at;
     _Atomic uint64_t
         claims; /* increases when the worker begins to claim, and when it ends; so odd: it has some */
     _Atomic bool is_awaited; /* the thread with the turn sleeps until this slot changes */
@@ -55,23 +55,23 @@ struct gate_slot {
     uint16_t claimed[GATE_KEYS_MAX];
     /* Each claim reads this word of all workers. It is alone in its line, so that the line only moves after
      * an ordinary request. */
-    _Alignas(128) _Atomic uint64_t declaration;
+    alignas(128) _Atomic uint64_t declaration;
 };
 
 struct gate {
     unsigned workers;
     _Atomic unsigned state;
-    _Alignas(128) pthread_mutex_t turn;
+    alignas(128) pthread_mutex_t turn;
     pthread_mutex_t lock; /* only for `changed` */
     pthread_cond_t changed;
-    _Alignas(128) _Atomic uint16_t *owners; /* for each place: the worker that has claimed it + 1, or 0 */
-    struct gate_slot slots[];               /* one for each worker, and one for the visitor */
+    alignas(128) _Atomic uint16_t *owners; /* for each place: the worker that has claimed it + 1, or 0 */
+    struct gate_slot slots[];              /* one for each worker, and one for the visitor */
 };
 
 struct gate *gate_new(unsigned workers)
 {
     size_t bytes = sizeof(struct gate) + (workers + 1) * sizeof(struct gate_slot);
-    struct gate *g = aligned_alloc(_Alignof(struct gate), bytes);
+    struct gate *g = aligned_alloc(alignof(struct gate), bytes);
 
     if (g == NULL)
         return NULL;
@@ -738,8 +738,8 @@ void gate_visit(struct gate *g)
     declare_with_turn(g, visitor_of(g), NULL);
 }
 
-/* The ThreadSanitizer of gcc 12 does not recognise pthread_mutex_clocklock() as a lock. musl lacks it. */
-#if defined(CORRAL_SANITIZED) || !defined(__GLIBC__)
+/* musl lacks pthread_mutex_clocklock(). */
+#ifndef __GLIBC__
 enum { VISIT_CLOCK = CLOCK_REALTIME };
 #define LOCK_UNTIL(lock, until) pthread_mutex_timedlock(lock, until)
 #else

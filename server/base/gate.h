@@ -23,7 +23,6 @@
 #ifndef CORRAL_GATE_H
 #define CORRAL_GATE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -12,7 +12,6 @@
 #ifndef CORRAL_LOG_H
 #define CORRAL_LOG_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { LOG_LINE_MAX = 2048 }; /* bytes, including the newline */

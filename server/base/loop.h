@@ -5,7 +5,6 @@
 #ifndef CORRAL_LOOP_H
 #define CORRAL_LOOP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "server/base/moderation.h"

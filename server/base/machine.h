@@ -4,7 +4,6 @@
 #ifndef CORRAL_MACHINE_H
 #define CORRAL_MACHINE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct machine_memory {

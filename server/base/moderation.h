@@ -13,7 +13,6 @@
 #ifndef CORRAL_MODERATION_H
 #define CORRAL_MODERATION_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

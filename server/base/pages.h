@@ -2,7 +2,6 @@
 #ifndef CORRAL_PAGES_H
 #define CORRAL_PAGES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>

@@ -14,7 +14,6 @@
 #define CORRAL_RACY_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

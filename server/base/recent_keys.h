@@ -6,7 +6,6 @@
 #define CORRAL_RECENT_KEYS_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "server/base/clock.h"

@@ -2,7 +2,6 @@
 #ifndef CORRAL_TIMERS_H
 #define CORRAL_TIMERS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "server/base/clock.h"

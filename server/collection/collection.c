@@ -61,7 +61,7 @@ bool collection_is_gone(const uint8_t *image)
 
 bool collection_find(const uint8_t *image, size_t len, struct slice member, struct slice *value)
 {
-    static _Thread_local uint8_t digits[MEMBER_DIGITS];
+    static thread_local uint8_t digits[MEMBER_DIGITS];
     const uint8_t *at = image + PACKED_HEAD, *end = image + len, kind = image[0];
     struct slice m, v;
 
@@ -83,7 +83,7 @@ bool collection_find(const uint8_t *image, size_t len, struct slice member, stru
 bool collection_next(const uint8_t *image, size_t len, uint32_t *at, struct slice *member,
                      struct slice *value)
 {
-    static _Thread_local uint8_t digits[MEMBER_DIGITS];
+    static thread_local uint8_t digits[MEMBER_DIGITS];
     const uint8_t *next;
 
     if (collection_is_hashed(image))

@@ -15,7 +15,6 @@
 #ifndef CORRAL_HEAP_H
 #define CORRAL_HEAP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -129,7 +129,7 @@ uint32_t order_add(uint8_t *image, uint32_t root, uint32_t piece)
 }
 
 /* The image whose entries this thread is sorting. */
-static _Thread_local const uint8_t *sorted_image;
+static thread_local const uint8_t *sorted_image;
 
 static int compare_entries(const void *one, const void *other)
 {

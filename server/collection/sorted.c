@@ -4,7 +4,7 @@
 #include "server/collection/order.h"
 #include "server/collection/packed.h"
 
-_Static_assert((int)SORTED_TRAIL >= (int)PACKED_COUNT_MAX, "a small set is on the trail as a whole");
+static_assert((int)SORTED_TRAIL >= (int)PACKED_COUNT_MAX, "a small set is on the trail as a whole");
 
 uint32_t sorted_before(const uint8_t *image, size_t len, const struct sorted_place *place)
 {

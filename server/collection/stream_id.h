@@ -7,7 +7,6 @@
 #ifndef CORRAL_STREAM_ID_H
 #define CORRAL_STREAM_ID_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

@@ -36,7 +36,7 @@ enum {
     SLOTS = 1 << SLOT_BITS,
     WORD = 8,
 };
-_Static_assert(ROWS * 3 < SLOTS, "SLOT_BITS is too small for commands.def");
+static_assert(ROWS * 3 < SLOTS, "SLOT_BITS is too small for commands.def");
 
 struct slot {
     uint64_t head;  /* first eight bytes in lower case, padded with zeros */

@@ -41,7 +41,7 @@ static inline bool reads_refresh(struct exec *x, const struct key *key, const st
 /* Returns true if a value needs no further checks. This takes a single branch, because every hit asks. */
 static inline bool reads_is_plain(const struct exec *x, const struct store_peek *peek)
 {
-    _Static_assert(ITEM_LIVE == 0, "a live item has no bit set");
+    static_assert(ITEM_LIVE == 0, "a live item has no bit set");
     if (__builtin_expect((uint8_t)(peek->state | peek->herded | x->woken) == 0, 1))
         return true;
     atomic_signal_fence(memory_order_seq_cst); /* or else each hit loads the three bytes into registers */

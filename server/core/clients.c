@@ -18,7 +18,7 @@ enum {
 }; /* further workers share them, because ThreadSanitizer limits the locks of a thread */
 
 struct part {
-    _Alignas(64) pthread_mutex_t lock;
+    alignas(64) pthread_mutex_t lock;
     struct session *first;    /* the oldest */
     struct session *unlisted; /* the first one that clients_next() has not returned yet */
 };
@@ -32,7 +32,7 @@ struct clients {
 
 struct clients *clients_new(unsigned workers)
 {
-    struct clients *clients = aligned_alloc(_Alignof(struct clients), sizeof *clients);
+    struct clients *clients = aligned_alloc(alignof(struct clients), sizeof *clients);
 
     if (clients == NULL)
         return NULL;

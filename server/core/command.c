@@ -41,7 +41,7 @@ struct slice command_key(const struct command *c, const struct request *rq, uint
 {
     struct slice key = rq->argv[word];
 
-    _Static_assert((int)COMMAND_KEY_ROOM >= (int)META_KEY_ROOM, "a decoded key does not fit");
+    static_assert((int)COMMAND_KEY_ROOM >= (int)META_KEY_ROOM, "a decoded key does not fit");
     if (c->flags & CMD_MEMCACHED && key.len > MEMCACHE_KEY_MAX)
         return (struct slice){0};
     if (c->flags & CMD_BASE64 && command_has_base64(rq))

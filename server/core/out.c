@@ -12,6 +12,7 @@
 
 #include <malloc.h>
 #include <stdarg.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -32,7 +33,7 @@ enum {
  * pages only use memory after the first failure. */
 static uint8_t swallow[SWALLOW_BYTES];
 
-_Thread_local const struct out_meter *out_meter;
+thread_local const struct out_meter *out_meter;
 
 static size_t metered_bytes(const struct out *out, size_t cap)
 {
@@ -126,7 +127,7 @@ uint8_t *out_grow(struct out *out, size_t n)
         out->len = 0;
         return n <= out->cap ? out->data : NULL;
     }
-    if (__builtin_add_overflow(out->len, n, &need) || need > SIZE_MAX / 2) {
+    if (ckd_add(&need, out->len, n) || need > SIZE_MAX / 2) {
         fail(out);
         return NULL;
     }

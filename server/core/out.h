@@ -7,7 +7,6 @@
 #ifndef CORRAL_OUT_H
 #define CORRAL_OUT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/uio.h>

@@ -4,7 +4,6 @@
 #ifndef CORRAL_OUT_METER_H
 #define CORRAL_OUT_METER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum { OUT_METER_STEP = 1 << 20 }; /* the first so many bytes of a buffer are not reported */
@@ -17,6 +16,6 @@ struct out_meter {
     const struct out *also;
 };
 
-extern _Thread_local const struct out_meter *out_meter; /* NULL: nothing is reported */
+extern thread_local const struct out_meter *out_meter; /* NULL: nothing is reported */
 
 #endif

@@ -14,7 +14,7 @@ enum {
     SHARE = 8, /* the inboxes of all workers together may use at most one eighth of maxmemory */
 };
 
-static _Thread_local struct worker *me;
+static thread_local struct worker *me;
 
 struct worker *post_me(void)
 {

@@ -17,7 +17,6 @@
 #ifndef CORRAL_POST_H
 #define CORRAL_POST_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

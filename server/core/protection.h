@@ -3,7 +3,6 @@
 #ifndef CORRAL_PROTECTION_H
 #define CORRAL_PROTECTION_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "cluster/address.h"

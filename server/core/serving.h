@@ -16,7 +16,6 @@
 #define CORRAL_SERVING_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 enum serving_clock { SERVING_BOOT, SERVING_RAW, SERVING_TICKS, SERVING_CLOCKS };

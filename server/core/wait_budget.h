@@ -16,8 +16,6 @@
 #ifndef CORRAL_WAIT_BUDGET_H
 #define CORRAL_WAIT_BUDGET_H
 
-#include <stdbool.h>
-
 #include "server/base/clock.h"
 
 struct exec;

@@ -15,7 +15,6 @@
 #ifndef CORRAL_WAITERS_H
 #define CORRAL_WAITERS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -12,7 +12,7 @@ enum { SLOTS = 16 };
 struct bucket {
     uint32_t entry[SLOTS];
 };
-_Static_assert(sizeof(struct bucket) == 64, "one cache line");
+static_assert(sizeof(struct bucket) == 64, "one cache line");
 
 #ifdef __SSE2__
 static inline __m128i four_near(const uint32_t *entries, uint32_t from, uint32_t bits, uint32_t limit)

@@ -24,7 +24,6 @@
 #ifndef CORRAL_EVICT_H
 #define CORRAL_EVICT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

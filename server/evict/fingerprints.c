@@ -44,7 +44,7 @@ enum {
     FILLED = 93, /* percent of the places that a new table of the right size will use */
     FULL = 97,   /* with more entries than this percentage, a table is too small */
 };
-_Static_assert(AGE_FREE > EPOCHS && AGE_FREE + SWEEP + EPOCHS < STAMPS, "dead stamps stay dead until swept");
+static_assert(AGE_FREE > EPOCHS && AGE_FREE + SWEEP + EPOCHS < STAMPS, "dead stamps stay dead until swept");
 
 struct table {
     struct bucket *buckets; /* NULL if there is no table */

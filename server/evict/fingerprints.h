@@ -7,7 +7,6 @@
 #ifndef CORRAL_EVICT_PRINTS_H
 #define CORRAL_EVICT_PRINTS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

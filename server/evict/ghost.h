@@ -6,7 +6,6 @@
 #ifndef CORRAL_EVICT_GHOST_H
 #define CORRAL_EVICT_GHOST_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

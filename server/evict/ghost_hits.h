@@ -16,7 +16,6 @@
 #ifndef CORRAL_EVICT_GHOST_HITS_H
 #define CORRAL_EVICT_GHOST_HITS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum victim_kind {

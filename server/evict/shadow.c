@@ -44,7 +44,7 @@ struct entry {
     uint8_t db;
     bool awaited; /* the last read was a miss in the real cache, so the next store is the fill */
 };
-_Static_assert(SHADOWS_MAX <= 16, "holders has a bit for each");
+static_assert(SHADOWS_MAX <= 16, "holders has a bit for each");
 
 struct shadow_link {
     uint32_t newer, older;

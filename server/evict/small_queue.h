@@ -14,7 +14,6 @@
 #ifndef CORRAL_EVICT_SMALL_QUEUE_H
 #define CORRAL_EVICT_SMALL_QUEUE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { SMALL_PERCENT = 10, SMALL_OBJECTS_MIN = 32, GHOST_PERCENT = 90 };

@@ -53,7 +53,7 @@ enum {
     BEFORE = 16 /* aligns the blocks to cache lines: see bloom.h */
 };
 
-_Static_assert(offsetof(struct bloom, first) == HEAD && sizeof(struct layer) == LAYER_HEAD, "");
+static_assert(offsetof(struct bloom, first) == HEAD && sizeof(struct layer) == LAYER_HEAD, "");
 
 /* ---- sizes ---- */
 
@@ -124,7 +124,7 @@ static struct shape find_shape(double error)
 static struct shape shape_for(double error)
 {
     enum { KEPT = 64 };
-    static _Thread_local struct shape kept[KEPT];
+    static thread_local struct shape kept[KEPT];
     uint64_t bits;
     struct shape *shape;
 

@@ -25,7 +25,6 @@
 #ifndef CORRAL_FILTER_BLOOM_H
 #define CORRAL_FILTER_BLOOM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -7,7 +7,7 @@
 
 struct change_times {
     _Atomic int64_t started_ns, all_ns;
-    _Alignas(64) _Atomic int64_t cells_ns[CHANGE_CELLS];
+    alignas(64) _Atomic int64_t cells_ns[CHANGE_CELLS];
 };
 
 struct change_times *change_times_new(void)

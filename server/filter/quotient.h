@@ -12,7 +12,6 @@
 #ifndef CORRAL_FILTER_QUOTIENT_H
 #define CORRAL_FILTER_QUOTIENT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

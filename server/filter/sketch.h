@@ -8,7 +8,6 @@
 #ifndef CORRAL_FILTER_SKETCH_H
 #define CORRAL_FILTER_SKETCH_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -33,7 +33,7 @@ struct drop_entry {
     bool is_hidden : 1;
     uint32_t keep_s, keep_if_room_s; /* see struct group_drop; rounded up to seconds */
 };
-_Static_assert(sizeof(struct drop_entry) == 64, "an entry is one cache line");
+static_assert(sizeof(struct drop_entry) == 64, "an entry is one cache line");
 
 /* The noted prefixes of one length. */
 struct drop_length {

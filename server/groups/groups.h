@@ -21,8 +21,6 @@
 #ifndef CORRAL_GROUPS_H
 #define CORRAL_GROUPS_H
 
-#include <stdbool.h>
-
 #include "protocol/bytes.h"
 #include "server/base/clock.h"
 

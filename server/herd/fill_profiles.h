@@ -15,7 +15,6 @@
 #ifndef CORRAL_FILL_PROFILES_H
 #define CORRAL_FILL_PROFILES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "server/base/clock.h"

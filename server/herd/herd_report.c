@@ -34,7 +34,7 @@ size_t herd_stats(struct server *server, const struct counters *c, struct herd_f
         {"origin_guard_passed", c->origin_guard_passed},
     };
 
-    _Static_assert(sizeof all <= HERD_STATS_MAX * sizeof *all, "more figures than there is room for");
+    static_assert(sizeof all <= HERD_STATS_MAX * sizeof *all, "more figures than there is room for");
     memcpy(stats, all, sizeof all);
     return sizeof all / sizeof *all;
 }
@@ -69,7 +69,7 @@ size_t herd_rule_stats(struct server *server, unsigned i, const char **pattern,
         {"disconnected", tally_get(&t->disconnected)},
     };
 
-    _Static_assert(sizeof all <= HERD_STATS_MAX * sizeof *all, "more figures than there is room for");
+    static_assert(sizeof all <= HERD_STATS_MAX * sizeof *all, "more figures than there is room for");
     memcpy(stats, all, sizeof all);
     *pattern = rules->rules[i].glob;
     return sizeof all / sizeof *all;

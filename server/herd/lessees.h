@@ -7,7 +7,6 @@
 #ifndef CORRAL_LESSEES_H
 #define CORRAL_LESSEES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "server/base/clock.h"

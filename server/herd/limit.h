@@ -11,7 +11,6 @@
 #ifndef CORRAL_LIMIT_H
 #define CORRAL_LIMIT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "server/base/clock.h"

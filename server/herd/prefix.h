@@ -9,7 +9,6 @@
 #ifndef CORRAL_HERD_PREFIX_H
 #define CORRAL_HERD_PREFIX_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "protocol/bytes.h"

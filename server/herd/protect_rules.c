@@ -134,7 +134,7 @@ static void follow_lease_max(struct server *server)
 
 const char *protect_apply(struct server *server)
 {
-    static _Thread_local char why[RULES_ERROR_MAX];
+    static thread_local char why[RULES_ERROR_MAX];
     struct herd_rules *fresh = malloc(sizeof *fresh);
     const char *problem = why;
 

@@ -3,7 +3,6 @@
 #define CORRAL_RULE_STATS_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/param.h>
 

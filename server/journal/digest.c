@@ -25,7 +25,7 @@ static uint64_t with_number(uint64_t digest, uint64_t number)
 static uint64_t of_members(struct slice value, double now)
 {
     bool is_timed = value.data[1] & COLLECTION_TIMED, is_hashed = collection_is_hashed(value.data);
-    _Alignas(8) uint8_t run[PACKED_MAX];
+    alignas(8) uint8_t run[PACKED_MAX];
     double moments[PACKED_COUNT_MAX] = {0};
     struct slice member, its;
     uint64_t sum = 0;
@@ -99,7 +99,7 @@ static uint64_t of_stream(const uint8_t *image)
 /* The log does not align small collections. */
 static uint64_t of_collection(struct slice value, instant now)
 {
-    _Alignas(8) uint8_t run[PACKED_MAX];
+    alignas(8) uint8_t run[PACKED_MAX];
 
     if (value.len <= sizeof run)
         value.data = memcpy(run, value.data, value.len);

@@ -53,7 +53,7 @@ struct replay {
 
 static struct replay *allocate(void)
 {
-    struct replay *r = aligned_alloc(_Alignof(struct replay), sizeof *r);
+    struct replay *r = aligned_alloc(alignof(struct replay), sizeof *r);
 
     if (r != NULL)
         *r = (struct replay){.time = clock_items(), .behind_ms = BEHIND_MS};

@@ -5,7 +5,6 @@
 #ifndef CORRAL_LATENCY_H
 #define CORRAL_LATENCY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "protocol/bytes.h"

@@ -6,7 +6,6 @@
 #ifndef CORRAL_TOP_KEYS_H
 #define CORRAL_TOP_KEYS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "protocol/bytes.h"

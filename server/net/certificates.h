@@ -4,7 +4,6 @@
 #ifndef CORRAL_CERTIFICATES_H
 #define CORRAL_CERTIFICATES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "server/base/clock.h"

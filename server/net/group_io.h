@@ -9,7 +9,6 @@
 #ifndef CORRAL_GROUP_IO_H
 #define CORRAL_GROUP_IO_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

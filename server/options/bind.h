@@ -3,7 +3,6 @@
 #define CORRAL_BIND_H
 
 #include <netinet/in.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/socket.h>
 

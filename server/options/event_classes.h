@@ -2,7 +2,6 @@
 #ifndef CORRAL_EVENT_CLASSES_H
 #define CORRAL_EVENT_CLASSES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum event_class {

@@ -10,7 +10,6 @@
 #ifndef CORRAL_OPTIONS_H
 #define CORRAL_OPTIONS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>

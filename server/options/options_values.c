@@ -1,6 +1,7 @@
 /* options_values.c - checks and stores the values of options, and prints them. */
 #include <ctype.h>
 #include <limits.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -77,7 +78,7 @@ bool option_parse_size(const char *text, uint64_t *out)
         return false;
     for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
         if (strcasecmp(text + digits, units[i].unit) == 0)
-            return !__builtin_mul_overflow(n, units[i].bytes, out);
+            return !ckd_mul(out, n, units[i].bytes);
     }
     return parse_printed_size(text, out);
 }

@@ -9,7 +9,6 @@
 #ifndef CORRAL_ORIGIN_BREAKER_H
 #define CORRAL_ORIGIN_BREAKER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum breaker_state { BREAKER_CLOSED, BREAKER_OPEN, BREAKER_HALF_OPEN };

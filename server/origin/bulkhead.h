@@ -4,7 +4,6 @@
 #ifndef CORRAL_ORIGIN_BULKHEAD_H
 #define CORRAL_ORIGIN_BULKHEAD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* Embed it in the struct that waits. */

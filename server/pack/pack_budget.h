@@ -13,7 +13,6 @@
 #ifndef CORRAL_PACK_PACK_BUDGET_H
 #define CORRAL_PACK_PACK_BUDGET_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct pack_budget {

@@ -5,7 +5,6 @@
 #ifndef CORRAL_PACK_BUFFER_H
 #define CORRAL_PACK_BUFFER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

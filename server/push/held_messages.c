@@ -16,7 +16,7 @@ struct held {
 };
 
 /* The store's observer does not get the exec of the thread for every change. */
-static _Thread_local struct out *buffer;
+static thread_local struct out *buffer;
 
 void held_messages_begin(struct out *empty)
 {

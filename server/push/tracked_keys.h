@@ -8,7 +8,6 @@
 #ifndef CORRAL_TRACKED_KEYS_H
 #define CORRAL_TRACKED_KEYS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "server/core/state.h"

@@ -9,7 +9,7 @@
 enum { STRIPES = 64 };
 
 struct stripe {
-    _Alignas(64) pthread_mutex_t lock;
+    alignas(64) pthread_mutex_t lock;
     struct tracked_keys keys;
     uint64_t items; /* number of clients of all these keys */
     /* Keys from before a flush, which are freed a few at a time. Their memory still counts. */

@@ -8,7 +8,7 @@
 #include "server/nodes/remote/link/detour.h"
 #include "server/nodes/remote/link/link.h"
 
-_Static_assert((int)BATCH == (int)PEER_BUNDLE_MAX, "a node takes and remembers no more requests");
+static_assert((int)BATCH == (int)PEER_BUNDLE_MAX, "a node takes and remembers no more requests");
 
 struct target *round_target(struct round *r, uint16_t node)
 {

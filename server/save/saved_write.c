@@ -277,7 +277,7 @@ static void save_item(void *arg, const struct scan_item *item)
     struct writing *w = arg;
     enum saved_kind kind = item->fetched ? SAVED_USED : SAVED_UNUSED;
     struct pile *h = &w->piles[kind];
-    _Alignas(8) uint8_t run[PACKED_MAX];
+    alignas(8) uint8_t run[PACKED_MAX];
     struct wire_item p, age;
     size_t size, age_size;
 

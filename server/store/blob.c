@@ -15,13 +15,13 @@
 enum tally { TALLY_ALIVE, TALLY_ROUNDING, TALLY_MOVING, TALLIES };
 enum { TALLY_LINES = 64 };
 static struct {
-    _Alignas(64) _Atomic uint64_t bytes[TALLIES];
+    alignas(64) _Atomic uint64_t bytes[TALLIES];
 } tallies[TALLY_LINES];
 static _Atomic unsigned tally_threads;
 
 static void tally_add(enum tally tally, uint64_t bytes)
 {
-    static _Thread_local unsigned number;
+    static thread_local unsigned number;
 
     if (number == 0)
         number = atomic_fetch_add_explicit(&tally_threads, 1, memory_order_relaxed) + 1;
@@ -45,7 +45,7 @@ enum {
 };
 /* The blob that fades, or NULL. Its `capacity` is the part that is left. Any thread may set the pointer while
  * it is NULL. For everything else, a thread needs the lock. */
-static _Alignas(64) struct blob *_Atomic fading;
+static alignas(64) struct blob *_Atomic fading;
 static pthread_mutex_t fading_lock = PTHREAD_MUTEX_INITIALIZER;
 
 /* Returns how many bytes the allocator has added. Its size classes differ by up to a fifth. */

@@ -7,7 +7,6 @@
 #define CORRAL_BLOB_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -42,7 +42,7 @@ enum {
     INDEX_CHAIN_MAX = 64,
 };
 
-_Static_assert(2ull * INDEX_BUCKETS_MAX * BUCKET_SLOTS < 1ull << 28, "slot ids are evict_ids of 28 bits");
+static_assert(2ull * INDEX_BUCKETS_MAX * BUCKET_SLOTS < 1ull << 28, "slot ids are evict_ids of 28 bits");
 
 struct bucket {
     _Atomic uint32_t version;
@@ -51,7 +51,7 @@ struct bucket {
     uint32_t bits;
     uint32_t refs[BUCKET_SLOTS];
 };
-_Static_assert(sizeof(struct bucket) == 64, "a bucket is one cache line");
+static_assert(sizeof(struct bucket) == 64, "a bucket is one cache line");
 
 typedef uint32_t slot_id; /* 0: none */
 

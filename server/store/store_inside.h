@@ -84,19 +84,19 @@ struct store {
     _Atomic(struct keep_rules *) keep_rules; /* keep.h; NULL: the option was never set */
     /* Each request reads some of the fields above, so those that change often have their own cache lines. */
     struct lending lending;
-    _Alignas(64) _Atomic uint64_t next_cas;
-    _Alignas(64) _Atomic uint64_t debt; /* of all shards, see overdraft.h */
-    _Alignas(64) struct keep_total kept;
-    _Alignas(64) _Atomic int64_t
+    alignas(64) _Atomic uint64_t next_cas;
+    alignas(64) _Atomic uint64_t debt; /* of all shards, see overdraft.h */
+    alignas(64) struct keep_total kept;
+    alignas(64) _Atomic int64_t
         flushed_ms[STORE_DATABASES_MAX];             /* when each database was last emptied; 0: never */
     _Atomic int64_t swapped_ms[STORE_DATABASES_MAX]; /* the same for SWAPDB; 0 after a flush */
     _Atomic bool keep_always[STORE_DATABASES_MAX];
-    _Alignas(64) _Atomic uint64_t misses[REMOVAL_CAUSES]; /* see removal_log.h */
+    alignas(64) _Atomic uint64_t misses[REMOVAL_CAUSES]; /* see removal_log.h */
     /* the latest second with a sampled miss (upper half), and how many there were in it (lower half) */
     _Atomic uint64_t misses_lately;
     /* For each slot, when its keys were last lost with a node (upper half), and the number of this node in
      * `actors` (lower half). */
-    _Alignas(64) _Atomic uint64_t lost[SLOTS];
+    alignas(64) _Atomic uint64_t lost[SLOTS];
     /* how many more missed keys may count as flushed or lost */
     _Atomic int64_t vanished[REMOVAL_CAUSES];
     bool (*name_actor)(void *by, struct store_actor *actor, bool whole);

@@ -7,7 +7,7 @@
 /* A policy may need a long search for each victim, but only a limited one. */
 enum { WEIGHED_PER_REMOVAL = 8 * SEARCH_STEPS };
 
-_Thread_local struct visits visits;
+thread_local struct visits visits;
 static _Atomic int64_t debt; /* how far the account is below VISITS_SAVED_MAX */
 
 bool visits_charge(uint64_t words)

@@ -8,7 +8,6 @@
 #ifndef CORRAL_VISITS_H
 #define CORRAL_VISITS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { VISITS_PER_WORD = 16, VISITS_PER_REMOVAL = 64, VISITS_SAVED_MAX = 64 * 1024 };
@@ -19,7 +18,7 @@ struct visits {
     uint64_t removed;
     uint64_t paid; /* visits that a walk may make because of its results */
 };
-extern _Thread_local struct visits visits;
+extern thread_local struct visits visits;
 
 /* The visits until the end of the block are not charged, because the client has asked for a walk, as with
  * KEYS. */

@@ -28,7 +28,7 @@ void write_times_free(struct write_times *times)
 /* The top bits of a hash also choose the shard, so the shard's lock protects the set. */
 static struct write_time *set_of(const struct store_edit *e)
 {
-    _Static_assert(STORE_SHARDS_MAX <= 1 << SET_BITS, "no set may belong to two shards");
+    static_assert(STORE_SHARDS_MAX <= 1 << SET_BITS, "no set may belong to two shards");
     return e->store->write_times->sets[e->key.hash >> (64 - SET_BITS)];
 }
 

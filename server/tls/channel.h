@@ -4,7 +4,6 @@
 #ifndef CORRAL_TLS_CHANNEL_H
 #define CORRAL_TLS_CHANNEL_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 #include <sys/uio.h>
 

@@ -4,7 +4,6 @@
 #ifndef CORRAL_TLS_IDENTITY_H
 #define CORRAL_TLS_IDENTITY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -5,8 +5,6 @@
 #ifndef CORRAL_TLS_SEAL_H
 #define CORRAL_TLS_SEAL_H
 
-#include <stdbool.h>
-
 enum { TLS_SEAL_BYTES = 32 };
 
 struct tls_channel;

@@ -2,7 +2,6 @@
 #ifndef CORRAL_TLS_TRUST_H
 #define CORRAL_TLS_TRUST_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct tls_identity;

@@ -1,6 +1,5 @@
 /* corral.c - the program `corral` for operators: sends commands to a node over its redis port, and prints the
  * results. */
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -4,7 +4,6 @@
 #ifndef CORRAL_TOOL_INHERIT_H
 #define CORRAL_TOOL_INHERIT_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 /* Enters the control group of the node. Only root may usually do this. Otherwise, the group stays the same.

@@ -2,8 +2,6 @@
 #ifndef CORRAL_TOOL_KEYGEN_H
 #define CORRAL_TOOL_KEYGEN_H
 
-#include <stdbool.h>
-
 #include "server/tool/args/args.h"
 #include "server/tool/node.h"
 

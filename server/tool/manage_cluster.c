@@ -1,6 +1,5 @@
 #include "server/tool/manage_cluster.h"
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -3,7 +3,6 @@
 #define CORRAL_TOOL_NODE_H
 
 #include <hiredis/hiredis.h>
-#include <stdbool.h>
 
 enum {
     VALUE_MAX = 400,

@@ -2,7 +2,6 @@
 #ifndef CORRAL_NODE_LIST_H
 #define CORRAL_NODE_LIST_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "server/tool/node.h"

@@ -3,7 +3,6 @@
 #define CORRAL_TOOL_PROCESS_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

@@ -1,7 +1,6 @@
 #include "server/tool/restart.h"
 
 #include <signal.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -3,7 +3,6 @@
 #define CORRAL_TOOL_UP_CONFIG_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <sys/types.h>
 
 #include "server/options/options.h"

@@ -3,7 +3,6 @@
 #ifndef CORRAL_SIZING_H
 #define CORRAL_SIZING_H
 
-#include <stdbool.h>
 #include <stdio.h>
 
 /* If compaction is expensive, it gets up to this share of the log in addition (store/room.c). */

@@ -5,7 +5,6 @@
 #ifndef CORRAL_WEB_KEYS_H
 #define CORRAL_WEB_KEYS_H
 
-#include <stdbool.h>
 #include <sys/socket.h>
 
 struct server;

@@ -4,7 +4,6 @@
 #ifndef CORRAL_WEB_H
 #define CORRAL_WEB_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct server;

@@ -11,7 +11,6 @@
 #ifndef CORRAL_CHAOS_JUDGE_H
 #define CORRAL_CHAOS_JUDGE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -2,7 +2,6 @@
  * gcov writes its counts when a program exits. But many tests kill their nodes, and a node that restarts
  * calls execve(). With this library, those nodes count, too. */
 #include <signal.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <sys/syscall.h>
 #include <unistd.h>

@@ -1,5 +1,7 @@
 /* fuzz_feed.c - any bytes are cut into messages of a feed, and a manifest among them is refused or
  * understood. Writing and reading them again gives the same. */
+#include <stdckdint.h>
+
 #include "server/nodes/standby/feed_wire.h"
 #include "tests/fuzz/target.h"
 
@@ -54,7 +56,7 @@ static void check_message(const struct feed_message *m)
     HOLDS(feed_cut(&bytes, &again) && bytes.len == 0);
     HOLDS(again.kind == m->kind && again.number == m->number && again.body.len == m->body.len);
     HOLDS(again.time_ms == m->time_ms && again.other_ms == m->other_ms);
-    HOLDS(!__builtin_add_overflow(m->time_ms, m->other_ms, &sum));
+    HOLDS(!ckd_add(&sum, m->time_ms, m->other_ms));
     out_free(&out);
 }
 

@@ -6,7 +6,6 @@
 #ifndef CORRAL_TESTS_SEARCH_H
 #define CORRAL_TESTS_SEARCH_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 

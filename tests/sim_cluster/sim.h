@@ -2,7 +2,6 @@
 #ifndef CORRAL_TESTS_SIM_H
 #define CORRAL_TESTS_SIM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

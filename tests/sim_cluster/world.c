@@ -466,7 +466,7 @@ static void hand_over(struct node *n, const struct event *event)
 
     switch (event->kind) {
     case DATAGRAM: n->user.datagram(n->user.owner, &origin, bytes); return;
-    case UNREACHABLE: n->user.unreachable(n->user.owner, &origin.address); return;
+    case UNREACHABLE: n->user.cannot_reach(n->user.owner, &origin.address); return;
     case STREAM_DATA: n->user.stream_message(n->user.owner, event->stream, &origin, bytes); return;
     case STREAM_END: n->user.stream_ended(n->user.owner, event->stream, event->why); return;
     case STREAM_HEAD:

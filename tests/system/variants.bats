@@ -5,15 +5,12 @@
 setup() { load helper; }
 teardown() { stop_all; }
 
-@test "make fuzz and make tsan give their compiler only options that it knows" {
-    local variant to
+@test "make fuzz gives its compiler only options that it knows" {
+    local to=$BATS_TEST_TMPDIR/fuzz
 
     [ -e "$CORRAL_ROOT/config.mk" ] || skip "this tree is not configured"
     needs make
-    needs clang
-    for variant in fuzz tsan; do
-        to=$BATS_TEST_TMPDIR/$variant
-        make -C "$CORRAL_ROOT" VARIANT="$variant" "OBJ_$variant=$to" "$to/server/base/moderation.o"
-        [ -s "$to/server/base/moderation.o" ]
-    done
+    needs clang-22
+    make -C "$CORRAL_ROOT" VARIANT=fuzz "OBJ_fuzz=$to" "$to/server/base/moderation.o"
+    [ -s "$to/server/base/moderation.o" ]
 }

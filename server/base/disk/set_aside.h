@@ -2,8 +2,6 @@
 #ifndef CORRAL_SET_ASIDE_H
 #define CORRAL_SET_ASIDE_H
 
-#include <stdbool.h>
-
 /* Gives the file the name `aside` in the same folder, and syncs the folder. An earlier file of that name is
  * not replaced, but gets the ending .1, .2 and so on. With `stays`, the file also keeps its present name.
  * Returns false on failure, with the reason in errno. */

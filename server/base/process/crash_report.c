@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -29,9 +28,9 @@ enum {
 static const char *running_version = "";
 static char note_path[4096];
 
-static _Thread_local void *second_stack;
-static _Thread_local void (*describe_thread)(const void *thread, struct crash_text *to);
-static _Thread_local const void *described;
+static thread_local void *second_stack;
+static thread_local void (*describe_thread)(const void *thread, struct crash_text *to);
+static thread_local const void *described;
 
 /* ---- text ---- */
 
@@ -154,7 +153,7 @@ static void ask_thread(int thread)
 
 static void log_other_stacks(int number, const siginfo_t *info)
 {
-    _Alignas(struct dirent64) char entries[4096];
+    alignas(struct dirent64) char entries[4096];
     int fd = open("/proc/self/task", O_RDONLY | O_DIRECTORY | O_CLOEXEC), self = (int)syscall(SYS_gettid);
     struct sigaction action = {.sa_handler = on_question, .sa_flags = SA_ONSTACK | SA_RESTART};
     long n;

@@ -2,7 +2,6 @@
 #ifndef CORRAL_DRY_RUN_H
 #define CORRAL_DRY_RUN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

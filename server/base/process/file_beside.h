@@ -3,7 +3,6 @@
 #define CORRAL_FILE_BESIDE_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <stdio.h>
 
 /* Creates the new file, and stores its name in `beside`. It gets the owner and permissions of the open file

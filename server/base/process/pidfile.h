@@ -5,7 +5,6 @@
 #ifndef CORRAL_PIDFILE_H
 #define CORRAL_PIDFILE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct pidfile {

@@ -2,7 +2,6 @@
 #ifndef CORRAL_PROCESS_SOCKETS_H
 #define CORRAL_PROCESS_SOCKETS_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 /* Returns true if the process has a TCP or UDP socket with this port of its own, and this port at the other

@@ -8,7 +8,6 @@
 #ifndef CORRAL_RUN_AS_H
 #define CORRAL_RUN_AS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

@@ -8,7 +8,6 @@
 #ifndef CORRAL_SECRET_FILE_H
 #define CORRAL_SECRET_FILE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum { SECRET_FILE_MAX = 1024 * 1024 };

@@ -4,7 +4,6 @@
 #ifndef CORRAL_START_AGAIN_H
 #define CORRAL_START_AGAIN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* Remembers the command line and the folder. Call it before passwords are removed from the command line.

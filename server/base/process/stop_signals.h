@@ -5,7 +5,6 @@
 #ifndef CORRAL_STOP_SIGNALS_H
 #define CORRAL_STOP_SIGNALS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/select.h> /* sigset_t */
 

@@ -3,8 +3,6 @@
 #ifndef CORRAL_THREAD_CACHE_H
 #define CORRAL_THREAD_CACHE_H
 
-#include <stdbool.h>
-
 #include "config.h"
 
 #ifdef CORRAL_JEMALLOC

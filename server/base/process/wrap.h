@@ -5,7 +5,6 @@
 #ifndef CORRAL_WRAP_H
 #define CORRAL_WRAP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Set before any other thread starts, if the node starts with self-check. */

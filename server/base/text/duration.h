@@ -2,7 +2,6 @@
 #ifndef CORRAL_DURATION_H
 #define CORRAL_DURATION_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* A number without a unit means seconds, unless `needs_unit` is set. Returns false if the text is invalid. */

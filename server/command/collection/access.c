@@ -17,7 +17,7 @@
 #include "server/herd/loads/reload.h"
 #include "server/herd/refresh.h"
 
-_Static_assert((int)PACKED_MAX == (int)STORE_COLLECTION_PACKED_MAX, "the store goes by the same length");
+static_assert((int)PACKED_MAX == (int)STORE_COLLECTION_PACKED_MAX, "the store goes by the same length");
 
 /* ---- reading ---- */
 

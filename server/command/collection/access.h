@@ -40,7 +40,7 @@ struct reading {
     bool timed;
     double now;
     struct store_edit edit;
-    _Alignas(8) uint8_t copy[PACKED_MAX];
+    alignas(8) uint8_t copy[PACKED_MAX];
     double moments[PACKED_COUNT_MAX];
 };
 
@@ -134,7 +134,7 @@ struct writing {
     struct blob *before; /* a copy of the image, for writing_all_or_none() */
     struct out *steps;   /* for the journal; each change of the image needs one. NULL: they are not needed */
     struct store_edit edit;
-    _Alignas(8) uint8_t run[PACKED_MAX];
+    alignas(8) uint8_t run[PACKED_MAX];
     double moments[PACKED_COUNT_MAX];
 };
 

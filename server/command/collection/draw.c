@@ -21,7 +21,7 @@ static bool read_count(struct exec *x, struct slice word, int64_t *count)
 /* Returns a random number. It is good enough to pick members, but not for cryptography. */
 static uint64_t roll(void)
 {
-    static _Thread_local uint64_t rng;
+    static thread_local uint64_t rng;
 
     if (rng == 0)
         rng = (uint64_t)clock_ticks_ns() * UINT64_C(6364136223846793005) ^ (uintptr_t)&rng;

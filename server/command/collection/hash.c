@@ -2,6 +2,7 @@
  *
  * access.h has the functions that hashes share with the other collections. */
 #include <math.h>
+#include <stdckdint.h>
 
 #include "server/command/collection/access.h"
 #include "server/command/collection/ahead.h"
@@ -138,7 +139,7 @@ void cmd_hincrby(struct exec *x, struct request *rq)
         return;
     if (writing_find(&w, rq->argv[2], &value) && !slice_to_i64(value, &number))
         wrong = "ERR hash value is not an integer";
-    else if (__builtin_add_overflow(number, amount, &number))
+    else if (ckd_add(&number, number, amount))
         wrong = "ERR increment or decrement would overflow";
     if (wrong != NULL) {
         writing_close(&w);

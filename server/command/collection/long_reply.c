@@ -11,7 +11,7 @@ enum { SHORT_BYTES = 4 * 1024, PIECE_BYTES = 128 * 1024, LOCKED_BYTES = 4 << 20 
 struct long_rest {
     struct producer producer; /* must be the first member, because the session has a pointer to it */
     long_reply_some *some;
-    _Alignas(16) uint8_t rest[];
+    alignas(16) uint8_t rest[];
 };
 
 static size_t piece(const struct exec *x)

@@ -8,8 +8,6 @@
 #ifndef CORRAL_COMMAND_PAYLOAD_H
 #define CORRAL_COMMAND_PAYLOAD_H
 
-#include <stdbool.h>
-
 #include "protocol/bytes.h"
 
 enum payload_type {

@@ -7,8 +7,6 @@
 #ifndef CORRAL_COMMAND_RDB_H
 #define CORRAL_COMMAND_RDB_H
 
-#include <stdbool.h>
-
 #include "protocol/bytes.h"
 #include "server/core/out.h"
 

@@ -7,7 +7,6 @@
 #ifndef CORRAL_COMMAND_GEOHASH_H
 #define CORRAL_COMMAND_GEOHASH_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct geo_place {

@@ -4,7 +4,6 @@
 #ifndef CORRAL_HISTORY_H
 #define CORRAL_HISTORY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -35,7 +35,7 @@ static bool translate_databases(struct server *server, char text[2 * OPTION_VALU
 
 const char *follow_apply(struct server *server)
 {
-    static _Thread_local char why[FOLLOWED_ERROR_MAX];
+    static thread_local char why[FOLLOWED_ERROR_MAX];
     char text[2 * OPTION_VALUE_MAX];
 
     if (!translate_databases(server, text))

@@ -194,7 +194,7 @@ void settings_close(struct server *server)
 
 static const char *apply_option(struct server *server, const char *name, const char *value)
 {
-    static _Thread_local struct option_error err;
+    static thread_local struct option_error err;
     char before[OPTION_VALUE_MAX];
     const char *why;
 

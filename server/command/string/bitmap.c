@@ -1,4 +1,6 @@
 /* bitmap.c - SETBIT, GETBIT, BITCOUNT, BITPOS and BITOP: strings as arrays of bits. */
+#include <stdckdint.h>
+
 #include "server/core/command.h"
 #include "server/command/string/bitmap.h"
 
@@ -15,9 +17,8 @@ bool read_bit_number(struct exec *x, struct slice word, unsigned width, uint64_t
     struct slice digits = counts_fields ? (struct slice){word.data + 1, word.len - 1} : word;
     int64_t number;
 
-    if (!slice_to_i64(digits, &number) ||
-        (counts_fields && __builtin_mul_overflow(number, (int64_t)width, &number)) || number < 0 ||
-        (uint64_t)number >> 3 >= option_live(x->options, proto_max_bulk_len))
+    if (!slice_to_i64(digits, &number) || (counts_fields && ckd_mul(&number, number, (int64_t)width)) ||
+        number < 0 || (uint64_t)number >> 3 >= option_live(x->options, proto_max_bulk_len))
         return reply_error(x, "ERR bit offset is not an integer or out of range");
     *bit = (uint64_t)number;
     return true;

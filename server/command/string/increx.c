@@ -5,6 +5,7 @@
  * client need not compare the old and the new value. */
 #include <float.h>
 #include <math.h>
+#include <stdckdint.h>
 #include <stdio.h>
 
 #include "server/command/fills/fills.h"
@@ -144,7 +145,7 @@ static const char *add_integer(const struct increase *inc, struct slice old, str
 
     if (old.data != NULL && !slice_to_i64(old, &before))
         return "ERR value is not an integer or out of range";
-    over = __builtin_add_overflow(before, inc->integer, &after);
+    over = ckd_add(&after, before, inc->integer);
     if (over) /* the sum has left the range of numbers in the direction of the increment */
         after = inc->integer > 0 ? INT64_MAX : INT64_MIN;
     outside = over || after < inc->limits.low_integer || after > inc->limits.high_integer;
@@ -155,7 +156,7 @@ static const char *add_integer(const struct increase *inc, struct slice old, str
     sum->stays = outside && !inc->saturates;
     if (sum->stays)
         after = before;
-    if (__builtin_sub_overflow(after, before, &added))
+    if (ckd_sub(&added, after, before))
         return "ERR applied increment would overflow";
     sum->value_len = i64_to_text((uint8_t *)sum->value, after);
     sum->added_len = i64_to_text((uint8_t *)sum->added, added);

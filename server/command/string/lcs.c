@@ -14,6 +14,7 @@
 #include "server/command/value.h"
 
 #include <endian.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -206,7 +207,7 @@ static bool fits_limit(struct exec *x, size_t a, size_t b)
 {
     uint64_t most = option_live(x->options, proto_max_bulk_len), cells;
 
-    if (!__builtin_mul_overflow((uint64_t)a + 1, (uint64_t)b + 1, &cells) && cells <= most / 4)
+    if (!ckd_mul(&cells, (uint64_t)a + 1, (uint64_t)b + 1) && cells <= most / 4)
         return true;
     return reply_error(x, "ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len");
 }

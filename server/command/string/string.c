@@ -5,6 +5,8 @@
  *     lost. INCR and APPEND change the item, so it keeps its expiry time and flags.
  * (3) If a write is refused, the old value stays, and the reply is only the error.
  * (4) MSET claims its keys, so nobody sees a part of it. */
+#include <stdckdint.h>
+
 #include "server/core/hooks.h"
 #include "server/command/admission/admission.h"
 #include "server/command/arguments.h"
@@ -350,7 +352,7 @@ static void add_to_number(struct exec *x, struct request *rq, int64_t amount)
         reply_not_integer(x);
         return;
     }
-    if (__builtin_add_overflow(number, amount, &number)) {
+    if (ckd_add(&number, number, amount)) {
         store_edit_end(&edit);
         reply_error(x, "ERR increment or decrement would overflow");
         return;

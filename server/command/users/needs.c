@@ -268,7 +268,7 @@ static const char *rights_of_line(const struct command *c, const struct request 
 static int row_of_constant(const char *name)
 {
     enum { PLACES = 31 };
-    static _Thread_local struct known_row {
+    static thread_local struct known_row {
         const char *name;
         int row;
     } known[PLACES];

@@ -6,7 +6,6 @@
 #ifndef CORRAL_ADDRESS_LIMIT_H
 #define CORRAL_ADDRESS_LIMIT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/socket.h>
 

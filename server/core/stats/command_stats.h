@@ -14,7 +14,6 @@
 #define CORRAL_COMMAND_STATS_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

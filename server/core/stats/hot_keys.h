@@ -9,7 +9,6 @@
 #ifndef CORRAL_HOT_KEYS_H
 #define CORRAL_HOT_KEYS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "cluster/slot.h"

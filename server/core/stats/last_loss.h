@@ -13,7 +13,6 @@
 #ifndef CORRAL_LAST_LOSS_H
 #define CORRAL_LAST_LOSS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* It begins as zeros. */

@@ -10,7 +10,6 @@
 #ifndef CORRAL_FENCE_H
 #define CORRAL_FENCE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "server/base/clock.h"

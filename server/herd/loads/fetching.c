@@ -30,7 +30,7 @@ enum {
 };
 
 struct set {
-    _Alignas(64) pthread_mutex_t lock; /* zero bytes are an unlocked mutex, so unused sets need no memory */
+    alignas(64) pthread_mutex_t lock; /* zero bytes are an unlocked mutex, so unused sets need no memory */
     unsigned remembered; /* a bit for each row without fetches that says how the key's last load ended */
     struct row rows[FETCHING_WAYS];
 };

@@ -18,7 +18,6 @@
 #define CORRAL_FETCHING_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "protocol/bytes.h"

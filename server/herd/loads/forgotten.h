@@ -16,7 +16,6 @@
 
 #include <pthread.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "server/base/clock.h"
@@ -31,7 +30,7 @@ enum {
 /* Zero bytes are an empty one. */
 struct forgotten {
     /* The words of one key in all filters share a cache line. */
-    _Alignas(64) _Atomic uint64_t words[FORGOTTEN_WORDS][FORGOTTEN_PERIODS];
+    alignas(64) _Atomic uint64_t words[FORGOTTEN_WORDS][FORGOTTEN_PERIODS];
     struct forgotten_delete {
         _Atomic uint64_t key;
         _Atomic int64_t until_ms;

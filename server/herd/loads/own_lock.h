@@ -35,11 +35,11 @@ enum lock_sign {
 /* The signs of one kind of key. It is small enough for an atomic variable. Zero bytes say that there are
  * none. */
 struct lock_evidence {
-    _Alignas(8) uint32_t due_ds; /* when `suspected` becomes certain, in tenths of a second */
-    uint8_t certain, suspected;  /* enum own_lock */
-    uint8_t serial : 4;          /* such values in a row */
-    uint8_t spare : 4;           /* misses without a value */
-    uint8_t ignores;             /* so many signs of a lock do not count */
+    alignas(8) uint32_t due_ds; /* when `suspected` becomes certain, in tenths of a second */
+    uint8_t certain, suspected; /* enum own_lock */
+    uint8_t serial : 4;         /* such values in a row */
+    uint8_t spare : 4;          /* misses without a value */
+    uint8_t ignores;            /* so many signs of a lock do not count */
 };
 
 static inline enum own_lock own_lock_of(struct lock_evidence e, instant now)

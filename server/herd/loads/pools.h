@@ -7,7 +7,6 @@
 #ifndef CORRAL_POOLS_H
 #define CORRAL_POOLS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "server/base/clock.h"

@@ -11,7 +11,7 @@ static const char no_memory[] = "there is not enough memory";
 
 struct journal *journal_new(struct server *server, journal_libraries *put_libraries)
 {
-    struct journal *j = aligned_alloc(_Alignof(struct journal), sizeof *j);
+    struct journal *j = aligned_alloc(alignof(struct journal), sizeof *j);
 
     if (j == NULL)
         return NULL;

@@ -107,15 +107,15 @@ struct journal {
     instant moves_rest_until;
     pthread_mutex_t walk_lock;
 
-    _Alignas(64) pthread_mutex_t lock;
+    alignas(64) pthread_mutex_t lock;
     struct journal_reader *readers;
     struct journal_writer *writers;
     struct journal_stats stats;
     struct journal_writer at_once; /* for journal_append_at_once() */
     _Atomic uint64_t last, backlog, taken;
-    _Alignas(64) _Atomic bool must_wake;
-    _Alignas(64) _Atomic uint64_t settled; /* UINT64_MAX: no reader is bound */
-    _Atomic uint64_t last_of_all;          /* the last group that concerns all keys */
+    alignas(64) _Atomic bool must_wake;
+    alignas(64) _Atomic uint64_t settled; /* UINT64_MAX: no reader is bound */
+    _Atomic uint64_t last_of_all;         /* the last group that concerns all keys */
     /* For the keys of each place, the last group that has changed one of them. */
     _Atomic uint64_t places[JOURNAL_PLACES];
 };

@@ -130,7 +130,7 @@ static bool record_piece(struct walker *walker, struct store_edit *e)
     bool is_last;
 
     if (!r->has_begun || pieces->must_restart) {
-        _Alignas(8) uint8_t run[PACKED_MAX];
+        alignas(8) uint8_t run[PACKED_MAX];
         size_t len = pieces_begin(pieces, e->stored, run);
 
         recording_first_piece(r->journal, &walker->records, e, (struct slice){run, len});

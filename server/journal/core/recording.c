@@ -98,7 +98,7 @@ static bool put_unexpired(struct out *out, struct slice value, instant now, uint
 static void put_value(struct out *out, const struct store_edit *e, bool may_change)
 {
     struct slice value = store_edit_value(e);
-    _Alignas(8) uint8_t run[PACKED_MAX];
+    alignas(8) uint8_t run[PACKED_MAX];
     struct blob *copy;
 
     if (state_is_collection(e->state)) {

@@ -15,7 +15,6 @@
 #ifndef CORRAL_BACKLOG_H
 #define CORRAL_BACKLOG_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -22,7 +22,6 @@
 #ifndef CORRAL_BACKPRESSURE_H
 #define CORRAL_BACKPRESSURE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,7 +6,7 @@
 enum { SIZE_AT = POSITION_BITS, DONORS_AT = SIZE_AT + 7, PASS_AT = DONORS_AT + 1, TOKEN_AT = PASS_AT + 3 };
 enum { SIZE_CODES = 1 << (DONORS_AT - SIZE_AT) };
 
-_Static_assert((uint64_t)CURSOR_TOKEN_END << TOKEN_AT == UINT64_C(1) << 53, "a double holds each cursor");
+static_assert((uint64_t)CURSOR_TOKEN_END << TOKEN_AT == UINT64_C(1) << 53, "a double holds each cursor");
 
 /* A floating-point number with a mantissa of two bits. */
 static uint64_t size_of(uint64_t code)

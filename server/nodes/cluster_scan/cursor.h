@@ -8,7 +8,6 @@
 #ifndef CORRAL_CLUSTER_SCAN_CURSOR_H
 #define CORRAL_CLUSTER_SCAN_CURSOR_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { CURSOR_TOKEN_MIN = 1 << 14, CURSOR_TOKEN_END = 1 << 20, CURSOR_PASSES = 8 };

@@ -2,7 +2,6 @@
 #ifndef CORRAL_DISK_THREAD_H
 #define CORRAL_DISK_THREAD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct disk_thread;

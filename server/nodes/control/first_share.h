@@ -5,7 +5,6 @@
 #ifndef CORRAL_FIRST_SHARE_H
 #define CORRAL_FIRST_SHARE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct routes;

@@ -243,7 +243,7 @@ bool secrets_step(struct secrets *s, uint32_t heard, int64_t now_ms)
 struct sealed_keys {
     uint8_t nonce[crypto_secretbox_NONCEBYTES], box[crypto_secretbox_MACBYTES + 2 * KEY_BYTES];
 };
-_Static_assert(SECRETS_TEXT_MAX == 2 * sizeof(struct sealed_keys) + 1, "");
+static_assert(SECRETS_TEXT_MAX == 2 * sizeof(struct sealed_keys) + 1, "");
 
 void secrets_print(struct secrets *s, char text[SECRETS_TEXT_MAX])
 {

@@ -10,7 +10,7 @@ static const struct {
 #define WAIT(reason, when, event, limit, then) {#reason, event, then},
 #include "cluster/granule/states.def"
 };
-_Static_assert(sizeof texts / sizeof *texts == WAIT_REASONS, "cluster.h has the number of reasons");
+static_assert(sizeof texts / sizeof *texts == WAIT_REASONS, "cluster.h has the number of reasons");
 
 const char *unserved_reason_name(enum wait_reason reason)
 {

@@ -21,7 +21,7 @@ enum {
     LOOK = 256,        /* number of slots that are searched while a shard is locked */
 };
 
-_Static_assert((int)KEY_NAME_MAX == (int)STORE_KEY_MAX, "key_names.h refuses longer ones");
+static_assert((int)KEY_NAME_MAX == (int)STORE_KEY_MAX, "key_names.h refuses longer ones");
 
 /* ---- encoding ---- */
 

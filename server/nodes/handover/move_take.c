@@ -38,8 +38,7 @@ enum {
     WARNING_MS = 10 * 1000, /* between two warnings that there is no room */
 };
 
-_Static_assert(2 * MAX_WAIT_MS < REPLY_CACHE_KEPT_MS,
-               "a donor must remember the floor of each late question");
+static_assert(2 * MAX_WAIT_MS < REPLY_CACHE_KEPT_MS, "a donor must remember the floor of each late question");
 
 /* A process that this node has asked for items. It is forgotten when it has got the last receipt. */
 struct donor {

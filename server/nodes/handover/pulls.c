@@ -26,7 +26,7 @@ struct id_set {
  * forgotten, the key is only asked for once more. It is different if a key was given up: its item may still
  * exist there, and would undo a delete that did not wait for it. So none of these ids is forgotten. */
 struct stripe {
-    _Alignas(64) pthread_mutex_t lock;
+    alignas(64) pthread_mutex_t lock;
     struct pull *under_way; /* by id, and in the order of their serials */
     struct id_set settled, settled_before, given_up;
     size_t peak; /* the most pulls that were under way at once */

@@ -8,8 +8,6 @@
 #ifndef CORRAL_ANSWERS_H
 #define CORRAL_ANSWERS_H
 
-#include <stdbool.h>
-
 #include "protocol/bytes.h"
 
 enum {

@@ -25,7 +25,7 @@ enum {
 /* One borrowed key. It is only written under the lock. The lower bits of a ticket are the number of the
  * place, and the upper bits are a number that is never used again. */
 struct place {
-    _Alignas(64) _Atomic uint64_t ticket;
+    alignas(64) _Atomic uint64_t ticket;
     _Atomic int64_t until_us[SERVING_CLOCKS], half_us; /* half_us: by SERVING_TICKS */
     /* by SERVING_TICKS: do not ask again before this time, or before the second one if the key is only warm
      */
@@ -41,14 +41,14 @@ struct borrowed {
     unsigned asking;       /* places with `asked` */
     int64_t lent_until_us; /* by SERVING_TICKS: until then, another node may assume that a loan runs */
     bool closed;
-    _Alignas(64) uint64_t seed;
+    alignas(64) uint64_t seed;
     _Atomic int64_t warm_at_us; /* by SERVING_TICKS: the end of the pause for all warm keys */
     struct answers *answers;
     struct heat_table heat;
     /* The keys of the places. They lie together, because each forwarded read looks at WAYS of them. The last
      * bit is cleared while the key has no loan, so that keys which change all the time cost no more than
      * others. */
-    _Alignas(64) _Atomic uint64_t keys[BORROWED_MAX];
+    alignas(64) _Atomic uint64_t keys[BORROWED_MAX];
     struct place places[BORROWED_MAX];
 };
 
@@ -57,7 +57,7 @@ struct borrowed *borrowed_new(void)
 {
     struct borrowed *b = pages_reserve_struct(sizeof *b);
 
-    _Static_assert(BORROWED_MAX == 1 << PLACE_BITS, "a ticket has its place in it");
+    static_assert(BORROWED_MAX == 1 << PLACE_BITS, "a ticket has its place in it");
     if (b == NULL)
         return NULL;
     b->tickets = 1;

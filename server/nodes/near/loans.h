@@ -22,8 +22,6 @@
 #ifndef CORRAL_LOANS_H
 #define CORRAL_LOANS_H
 
-#include <stdbool.h>
-
 #include "cluster/node_id.h"
 #include "server/base/clock.h"
 

@@ -25,7 +25,7 @@ enum {
     IS_SOURCE = 32, /* PROMOTION_PULLED */
     HAS_ITEMS = 64,
 };
-_Static_assert((int)HIDDEN_OWNERS <= (int)OWNER, "the flags are above the owner");
+static_assert((int)HIDDEN_OWNERS <= (int)OWNER, "the flags are above the owner");
 
 enum { STEP_ITEMS = 64 };
 

@@ -8,8 +8,6 @@
 #ifndef CORRAL_ORIGIN_REDIS_URL_H
 #define CORRAL_ORIGIN_REDIS_URL_H
 
-#include <stdbool.h>
-
 struct redis_url {
     char *user, *password; /* NULL: not given */
     char *host;            /* name or address; NULL: a Unix socket */

@@ -6,8 +6,6 @@
 #ifndef CORRAL_ORIGIN_RESP_ERROR_H
 #define CORRAL_ORIGIN_RESP_ERROR_H
 
-#include <stdbool.h>
-
 /* In all functions, `error` is the text of the reply without the '-'. */
 
 /* Returns true if the request is wrong. For example, the key has another type, or the value is too large. */

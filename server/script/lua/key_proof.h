@@ -12,7 +12,6 @@
 #define CORRAL_KEY_PROOF_H
 
 #include <lua.h>
-#include <stdbool.h>
 
 /* Returns true if the proof succeeds for the Lua function on top of the stack, which stays there. If it has
  * parameters, the first one is the table of its keys, as for FCALL. */

@@ -3,6 +3,7 @@
 #include "server/script/lua/inside.h"
 
 #include <limits.h>
+#include <stdckdint.h>
 
 static int base_unpack(lua_State *lua)
 {
@@ -52,7 +53,7 @@ static int string_rep(lua_State *lua)
     int n = luaL_checkint(lua, 2);
     char *p;
 
-    if (__builtin_mul_overflow(len, n > 0 ? (size_t)n : 0, &total))
+    if (ckd_mul(&total, len, n > 0 ? (size_t)n : 0))
         total = SIZE_MAX; /* makes text_room() raise an error */
     p = text_room(lua, t, total);
     for (size_t done = 0; done < total; done += len) {

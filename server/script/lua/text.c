@@ -4,6 +4,8 @@
  * script gets an error, and an error never leaks memory. */
 #include "server/script/lua/inside.h"
 
+#include <stdckdint.h>
+
 enum { TEXT_MIN = 512, TEXT_KEPT = 64 * 1024 };
 
 static bool resize(lua_State *lua, struct text *t, size_t room)
@@ -23,7 +25,7 @@ char *text_grow(lua_State *lua, struct text *t, size_t n)
 {
     size_t needed;
 
-    if (!__builtin_add_overflow(t->len, n, &needed) && needed < SIZE_MAX / 4) {
+    if (!ckd_add(&needed, t->len, n) && needed < SIZE_MAX / 4) {
         if (resize(lua, t, 2 * needed + TEXT_MIN))
             return t->data + t->len;
         lua_gc(lua, LUA_GCCOLLECT, 0);

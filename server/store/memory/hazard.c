@@ -12,16 +12,16 @@ enum {
 };
 
 static struct {
-    _Alignas(64) _Atomic(const void *) object;
+    alignas(64) _Atomic(const void *) object;
 } hazards[THREADS_MAX];
 static _Atomic unsigned threads;
-static _Thread_local unsigned own_number; /* its index + 1, or 0 before its first use */
+static thread_local unsigned own_number; /* its index + 1, or 0 before its first use */
 
 /* Makes this thread's earlier writes visible before its later reads. ThreadSanitizer has no fences. */
 static void fence(void)
 {
 #if defined(__SANITIZE_THREAD__)
-    static _Thread_local _Atomic unsigned word;
+    static thread_local _Atomic unsigned word;
 
     atomic_fetch_add(&word, 1);
 #else

@@ -11,8 +11,6 @@
 #ifndef CORRAL_STORE_HAZARD_H
 #define CORRAL_STORE_HAZARD_H
 
-#include <stdbool.h>
-
 /* Returns false if the process has had too many threads. The caller then has to take the writers' lock. */
 bool hazard_begin(const void *object);
 void hazard_end(void);

@@ -16,7 +16,6 @@
 #define CORRAL_STORE_LENDING_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct shard;
@@ -24,12 +23,12 @@ struct store;
 
 /* The counters of the store. */
 struct lending {
-    _Alignas(64) _Atomic uint64_t other_bytes; /* see store_set_other_bytes() */
-    _Atomic uint64_t lent;                     /* sum of all loans */
-    _Atomic uint64_t needed;                   /* sum of loans.published */
-    _Atomic uint64_t spread;                   /* other_bytes + lent when a thread last visited all shards */
-    _Atomic uint32_t owing;                    /* number of shards for which shard_owes() is true */
-    _Atomic uint32_t visits;                   /* chooses the shard at which the next visit begins */
+    alignas(64) _Atomic uint64_t other_bytes; /* see store_set_other_bytes() */
+    _Atomic uint64_t lent;                    /* sum of all loans */
+    _Atomic uint64_t needed;                  /* sum of loans.published */
+    _Atomic uint64_t spread;                  /* other_bytes + lent when a thread last visited all shards */
+    _Atomic uint32_t owing;                   /* number of shards for which shard_owes() is true */
+    _Atomic uint32_t visits;                  /* chooses the shard at which the next visit begins */
 };
 
 enum { BLOB_CLASSES = 33 };

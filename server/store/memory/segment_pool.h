@@ -16,7 +16,6 @@
 
 #include <pthread.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct segment_pool {
@@ -29,8 +28,8 @@ struct segment_pool {
     uint32_t segments_max; /* number of segments that the arena can address */
     uint32_t shards;       /* that use this pool */
 
-    _Alignas(64) pthread_mutex_t lock; /* protects the lists. The next two counters change only under it */
-    _Atomic uint32_t taken;            /* segments that shards have */
+    alignas(64) pthread_mutex_t lock; /* protects the lists. The next two counters change only under it */
+    _Atomic uint32_t taken;           /* segments that shards have */
     _Atomic uint32_t warm_count;
     _Atomic uint64_t allowed; /* bytes that the shards may use for segments. Each shard adds its part */
     uint32_t fresh;           /* the lowest number that was never used */

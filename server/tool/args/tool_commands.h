@@ -2,7 +2,6 @@
 #ifndef CORRAL_TOOL_COMMANDS_H
 #define CORRAL_TOOL_COMMANDS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

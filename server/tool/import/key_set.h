@@ -2,8 +2,6 @@
 #ifndef CORRAL_TOOL_KEY_SET_H
 #define CORRAL_TOOL_KEY_SET_H
 
-#include <stdbool.h>
-
 #include "protocol/bytes.h"
 
 /* An empty set is a null pointer. */

@@ -4,7 +4,6 @@
 #ifndef CORRAL_TOOL_KNOWN_H
 #define CORRAL_TOOL_KNOWN_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "protocol/bytes.h"

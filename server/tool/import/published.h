@@ -3,8 +3,6 @@
 #ifndef CORRAL_TOOL_PUBLISHED_H
 #define CORRAL_TOOL_PUBLISHED_H
 
-#include <stdbool.h>
-
 #include "server/tool/node.h"
 
 /* Sets and deletes a key with a unique name in database 0. Returns true if all expected events arrived. */

@@ -7,7 +7,6 @@
 #ifndef CORRAL_TOOL_SIDE_H
 #define CORRAL_TOOL_SIDE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "server/tool/import/known.h"

@@ -7,7 +7,6 @@
 #ifndef CORRAL_TOOL_SUMMARY_H
 #define CORRAL_TOOL_SUMMARY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "protocol/bytes.h"

@@ -3,8 +3,6 @@
 #ifndef CORRAL_TOOL_VALKEY_HASH_H
 #define CORRAL_TOOL_VALKEY_HASH_H
 
-#include <stdbool.h>
-
 #include "server/core/out.h"
 
 /* Writes the payload for Valkey's RESTORE. Returns false if the payload needs no translation, or is broken.

@@ -3,8 +3,6 @@
 #ifndef CORRAL_VOTERS_H
 #define CORRAL_VOTERS_H
 
-#include <stdbool.h>
-
 #include "server/tool/node.h"
 
 /* Returns how many voters confirm all keys of this node. */

@@ -2,7 +2,6 @@
 #ifndef CORRAL_SIM_DISK_H
 #define CORRAL_SIM_DISK_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 /* A full disk still takes bytes that replace others. The log is elsewhere. */

@@ -12,7 +12,6 @@
 #define CORRAL_SIM_WORLD_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/epoll.h>
@@ -162,7 +161,7 @@ int world_new(uint64_t seed);
 /* Enters the world as the first thread of this process, and waits for its turn. */
 void world_enter(int fd, unsigned process);
 /* Ends the run because a limit of the simulator was reached, or a node uses a call that it does not know. */
-_Noreturn void world_fail(const char *why);
+[[noreturn]] void world_fail(const char *why);
 uint64_t random_next(uint64_t *state);
 /* Returns a number below `limit`. */
 int64_t world_random(int64_t limit);

@@ -2,8 +2,6 @@
 #ifndef CORRAL_SIM_WRAP_THREADS_H
 #define CORRAL_SIM_WRAP_THREADS_H
 
-#include <stdbool.h>
-
 /* Between these calls, the thread keeps its CPU when it locks a free mutex or reads a clock. They may nest.
  */
 void preemption_disable(void);

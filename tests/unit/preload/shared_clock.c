@@ -2,7 +2,6 @@
 #include "tests/unit/preload/shared_clock.h"
 
 #include <sched.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/time.h>
@@ -23,7 +22,7 @@ __attribute__((constructor)) static void attach(void)
 /* A thread that yields and then reads the clock may be spinning until a deadline. So each such turn takes a
  * moment, even while the clock is stopped. */
 enum { TURN_NS = 1000 };
-static _Thread_local bool has_yielded __attribute__((tls_model("initial-exec")));
+static thread_local bool has_yielded __attribute__((tls_model("initial-exec")));
 
 int sched_yield(void)
 {

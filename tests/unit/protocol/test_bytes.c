@@ -99,7 +99,7 @@ static void numbers_are_read_as_written(void **state)
     round_trip(INT64_MIN);
 }
 
-/* This function is not inlined. Otherwise gcc 12 sees the constants, and warns of an overflow that cannot
+/* This function is not inlined. Otherwise gcc sees the constants, and warns of an overflow that cannot
  * happen. */
 static __attribute__((noinline)) bool is(struct slice s, const char *text)
 {

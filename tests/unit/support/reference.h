@@ -6,8 +6,6 @@
 #ifndef CORRAL_TESTS_REFERENCE_H
 #define CORRAL_TESTS_REFERENCE_H
 
-#include <stdbool.h>
-
 struct reference {
     char version[32]; /* empty for other programs, such as Valkey */
     bool is_known;

@@ -5,7 +5,6 @@
 #ifndef CORRAL_TESTS_SPAWN_H
 #define CORRAL_TESTS_SPAWN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

@@ -8,7 +8,6 @@
 #ifndef CORRAL_TESTS_TWINS_H
 #define CORRAL_TESTS_TWINS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

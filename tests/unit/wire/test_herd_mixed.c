@@ -7,7 +7,6 @@
  * CORRAL_BIN   directory of corrald   bin */
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>

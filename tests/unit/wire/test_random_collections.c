@@ -5,7 +5,6 @@
  * that list all members can be compared, too. The members of larger collections are read one by one. */
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>

@@ -2,7 +2,6 @@
  * order, and all digits of positions and distances must be the same. */
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>

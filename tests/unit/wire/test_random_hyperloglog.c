@@ -2,7 +2,6 @@
  * the same, and so must the bytes of the values. */
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>

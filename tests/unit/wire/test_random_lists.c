@@ -1,7 +1,6 @@
 /* test_random_lists.c - sends thousands of random requests about lists to Corral and to redis-server. */
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>

@@ -141,7 +141,7 @@ static bool ask_members(struct exec *x, struct gather *g, enum kind kind)
 /* The handlers of all nodes get the same version of the pause, in the data of the request. */
 static void give_version(struct exec *x, struct gather *g)
 {
-    _Static_assert(sizeof g->text >= PAUSE_VERSION_BYTES, "the data must fit");
+    static_assert(sizeof g->text >= PAUSE_VERSION_BYTES, "the data must fit");
     pause_next_version(x->server, g->text);
     g->words.data = (struct slice){g->text, PAUSE_VERSION_BYTES};
 }
@@ -151,7 +151,7 @@ static void give_listener(struct gather *g)
 {
     int64_t address;
 
-    _Static_assert(sizeof g->text >= CLIENT_LISTENER_BYTES, "the data must fit");
+    static_assert(sizeof g->text >= CLIENT_LISTENER_BYTES, "the data must fit");
     for (uint32_t i = 0; i < g->parts_len; i++) {
         const struct ask *p = g->parts[i];
 

@@ -5,8 +5,6 @@
 #ifndef CORRAL_LINK_PATH_H
 #define CORRAL_LINK_PATH_H
 
-#include <stdbool.h>
-
 #include "server/base/clock.h"
 
 struct link;

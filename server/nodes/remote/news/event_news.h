@@ -3,8 +3,6 @@
 #ifndef CORRAL_EVENT_NEWS_H
 #define CORRAL_EVENT_NEWS_H
 
-#include <stdbool.h>
-
 #include "server/base/clock.h"
 
 struct links;

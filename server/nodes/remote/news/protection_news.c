@@ -38,7 +38,7 @@ struct waiting_client {
 
 /* What one worker knows. Only its own thread uses this. */
 struct knowledge {
-    _Alignas(64) struct peer *peers; /* in the order of the members */
+    alignas(64) struct peer *peers; /* in the order of the members */
     size_t peers_len;
     uint64_t generation; /* changes when `peers` is replaced */
     uint64_t version;    /* of the routes for which `peers` and `is_whole` are right */
@@ -61,7 +61,7 @@ struct protection_news *protection_news_new(unsigned workers)
 {
     struct protection_news *n = calloc(1, sizeof *n);
 
-    if (n == NULL || (n->of = aligned_alloc(_Alignof(struct knowledge), workers * sizeof *n->of)) == NULL) {
+    if (n == NULL || (n->of = aligned_alloc(alignof(struct knowledge), workers * sizeof *n->of)) == NULL) {
         free(n);
         return NULL;
     }

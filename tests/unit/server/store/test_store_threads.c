@@ -120,7 +120,7 @@ static void *reader(void *arg)
 {
     struct worker_arg *a = arg;
     struct world *w = a->w;
-    static _Thread_local struct value copy;
+    static thread_local struct value copy;
     char text[32];
 
     while (!atomic_load(&w->stop)) {
