@@ -7,7 +7,7 @@
 #include "server/store/store.h"
 
 enum {
-    HOT_MIN = 8,       /* with so many open misses or unproven values, refusals endanger the database */
+    HOT_MIN = 8,       /* with so many readers or unproven values, refusals endanger the database */
     HELD_UP_MS = 1000, /* even a quick query may be held up for so long */
     OVERDUE_MIN_MS = 250,
 };
@@ -130,7 +130,7 @@ static bool deserves_probation(const struct row *r, const struct fetching_by *by
         return false;
     if (by->limited || (is_own && by->own == OWN_UNKNOWN)) /* max-age or the lack of a rule asks for it */
         return true;
-    return MAX(r->unproven, g->fence.open) >= HOT_MIN && (!is_old || are_overdue(g, by));
+    return MAX(r->unproven, g->fence.open + by->waiting) >= HOT_MIN && (!is_old || are_overdue(g, by));
 }
 
 /* Judges a value that answers no miss. Two values of one thread are in the right order. */
