@@ -61,7 +61,7 @@ installs()
 @test "corral-nextjs installs from a packed tarball" {
     needs npm
     mkdir ioredis
-    echo '{"name": "ioredis", "version": "6.0.0"}' >ioredis/package.json
+    echo '{"name": "ioredis", "version": "6.2.0"}' >ioredis/package.json
     echo 'module.exports = require("events");' >ioredis/index.js # a client that connects to nothing
     echo '{}' >package.json
     npm install --no-audit --no-fund ./ioredis "./$(npm pack --silent "$SOURCE/docs/adapters/nextjs")"

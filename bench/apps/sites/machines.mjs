@@ -6,11 +6,10 @@ import { fork } from 'node:child_process';
 
 const [site, ...execArgv] = process.argv.slice(2);
 const ports = process.env.CACHE_PORTS.split(' ');
-const cwd = new URL('.', import.meta.url);
 
 const children = [0, 1, 2].map((number) => {
   const CACHE_URL = `redis://127.0.0.1:${ports[number % ports.length]}`;
   const env = { ...process.env, PORT: +process.env.PORT + number, CACHE_URL };
-  return fork(site, { cwd, env, execArgv }).on('exit', () => process.exit(1));
+  return fork(site, { cwd: import.meta.dirname, env, execArgv }).on('exit', () => process.exit(1));
 });
 process.on('exit', () => children.forEach((child) => child.kill('SIGKILL'))).on('SIGTERM', () => process.exit(0));

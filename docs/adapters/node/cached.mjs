@@ -7,6 +7,7 @@
 // share only their polls, and never the result of load().
 // If load() throws, its caller gets the error, and the next caller loads the value. Errors of the client are thrown, too.
 
+import { isUtf8 } from 'node:buffer';
 import { asLease, poll } from './polls.mjs';
 
 export async function cached(redis, key, seconds, load) {
@@ -34,7 +35,7 @@ function asStored(value) {
   if (value === null || value === undefined) return null;
   if (['string', 'number', 'bigint', 'boolean'].includes(typeof value)) return String(value);
   if ([String, Date, URL].some((type) => value instanceof type)) return String(value);
-  if (Buffer.isBuffer(value) && value.equals(Buffer.from(String(value)))) return String(value);
+  if (Buffer.isBuffer(value) && isUtf8(value)) return String(value);
   throw new TypeError('cached(): load() must return a string or null. Convert other values, for example with JSON.stringify()');
 }
 

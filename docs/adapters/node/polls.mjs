@@ -12,15 +12,12 @@ const nextPolls = new WeakMap();
  * than a call.
  */
 export function poll(client, key, ask) {
-  if (!nextPolls.has(client)) nextPolls.set(client, new Map());
-  const polls = nextPolls.get(client);
-  if (!polls.has(key)) {
-    polls.set(key, sleep(POLL_MS).then(() => {
-      polls.delete(key);
-      return ask();
-    }));
-  }
-  return polls.get(key);
+  const polls = nextPolls.getOrInsertComputed(client, () => new Map());
+  return polls.getOrInsertComputed(key, async () => {
+    await sleep(POLL_MS);
+    polls.delete(key);
+    return ask();
+  });
 }
 
 /** Returns the reply of GETLEASE as an object. In RESP2, it is a list of pairs. */

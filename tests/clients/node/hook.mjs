@@ -12,8 +12,7 @@ const times = (count, call) => Promise.all(Array.from({ length: count }, call));
 const checks = {
   async stampede(redis, key) {
     let loads = 0;
-    let endQuery;
-    const query = new Promise((resolve) => { endQuery = resolve; });
+    const { promise: query, resolve: endQuery } = Promise.withResolvers();
     const { result } = await waiting(READERS - 1, () => times(READERS, async () => (await redis.get(key)) ?? (
       loads++, await redis.set(key, await query), query)));
     same('another request during the wait', await redis.incr(`${key.replace('page', 'count')}`), 1);

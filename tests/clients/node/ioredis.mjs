@@ -90,6 +90,8 @@ await life(
     await eventually('heard', () => heard.length === 2);
     same('what', heard, [['news', KEY], ['n*', 'news', KEY]]);
     same('unsubscribe of one', await other.unsubscribe('more'), 2);
+    await other.subscribe('more');
+    same('unsubscribe of all', await other.unsubscribe(), 1);
     other.disconnect();
   },
   async function askingTheNode() {

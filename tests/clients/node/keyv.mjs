@@ -37,7 +37,7 @@ await life(
     for (let i = 0; i < 50; i++) await k.set(`many:${i}`, i);
     const keys = Array.from({ length: 50 }, (_, i) => `many:${i}`);
     same('get of many', await k.get([...keys, 'nowhere']), [...keys.keys(), undefined]);
-    same('delete of many', await k.delete(keys.slice(0, 10)), true);
+    same('delete of many', await k.delete(keys.slice(0, 10)), Array(10).fill(true));
     same('after it', (await k.get(keys)).filter((value) => value !== undefined).length, 40);
   },
   async function anyBytes() {

@@ -175,8 +175,7 @@ export class Connection {
     const read = new Read(this, command, args, call);
     for (const key of read.keys) {
       longestKey = Math.max(longestKey, key.length);
-      if (!this.#reads.has(key)) this.#reads.set(key, new Set());
-      this.#reads.get(key).add(read);
+      this.#reads.getOrInsertComputed(key, () => new Set()).add(read);
     }
     return { read };
   }

@@ -117,8 +117,8 @@ function hookLender(prototype, method) {
     const task = args.pop();
     let result;
     return execute.call(this, ...args, (client) => {
-      const waits = new Promise((onWait) => { lentTask = { onWait, promise: null }; });
-      const current = lentTask;
+      const { promise: waits, resolve: onWait } = Promise.withResolvers();
+      const current = (lentTask = { onWait, promise: null });
       try {
         result = task(client);
         return result && result === current.promise ? Promise.race([result, waits]) : result;

@@ -6,11 +6,9 @@ export function bytesOf(key) {
   return Buffer.byteLength(key) === key.length ? key : Buffer.from(key).toString('latin1');
 }
 
-const literal = (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`;
-
 function setOf(negation, members) {
   const ranges = members.replace(/\\([^])|([^])-([^])|([^])/g, (_, escaped, from, to, single) => (
-    from === undefined ? literal(escaped ?? single) : [from, to].sort().map(literal).join('-')));
+    from === undefined ? RegExp.escape(escaped ?? single) : [from, to].sort().map(RegExp.escape).join('-')));
   return `[${negation}${ranges}]`;
 }
 
@@ -20,7 +18,7 @@ function partsOf(pattern) {
   for (const [token, escaped, negation, members] of pattern.matchAll(/\\([^])|\[(\^?)((?:\\[^]|[^\]]-[^]|[^\]])*)\]?|[^]/g)) {
     if (token === '*') parts.push('');
     else if (members !== undefined) parts.push(parts.pop() + setOf(negation, members));
-    else parts.push(parts.pop() + (token === '?' ? '[^]' : literal(escaped ?? token)));
+    else parts.push(parts.pop() + (token === '?' ? '[^]' : RegExp.escape(escaped ?? token)));
   }
   return parts;
 }
