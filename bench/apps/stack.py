@@ -93,6 +93,8 @@ class WebServer(Process):
             self.prefix += [f"PHP_FCGI_CHILDREN={WORKERS}", "PHP_FCGI_MAX_REQUESTS=0"]
             self.arguments = ["-b", f"127.0.0.1:{self.port}", "-d", "cgi.force_redirect=0", "-d", "opcache.validate_timestamps=0",
                               "-d", "opcache.file_update_protection=0"]
+        elif program == "ruby":
+            self.arguments = [self.source]
         else:
             self.prefix += ["HOST=127.0.0.1", "NODE_ENV=production"]
             self.arguments = [NODE_SITES / "machines.mjs", site.build or site.source,
