@@ -376,13 +376,13 @@ bool command_go_on(struct exec *x)
  * look at them. Otherwise, `corral import` would change the hit ratio of both servers. */
 static void run_without_touching(struct exec *x, const struct command *command, struct request *rq)
 {
-    uint64_t hits = x->counters->keyspace_hits, misses = x->counters->keyspace_misses;
+    struct read_counts *counts = exec_reads(x),
+                       before = *counts; /* the command may select another database */
 
     x->no_touch = true;
     command_run(x, command, rq);
     x->no_touch = false;
-    __atomic_store_n(&x->counters->keyspace_hits, hits, __ATOMIC_RELAXED);
-    __atomic_store_n(&x->counters->keyspace_misses, misses, __ATOMIC_RELAXED);
+    uncount_reads(counts, before);
 }
 
 void command_run_observed(struct exec *x, const struct command *command, struct request *rq, unsigned modes)

@@ -104,6 +104,26 @@ static inline enum peek_status exec_peek(struct exec *x, const struct key *key, 
     return store_peek(x->store, x->local, key, x->now, !x->no_touch, peek);
 }
 
+/* Returns the hits and misses that this worker has counted for the client's database. */
+static inline struct read_counts *exec_reads(const struct exec *x)
+{
+    return &x->counters->reads[(size_t)(uint8_t)x->session->db];
+}
+static inline void count_hits(struct exec *x, uint64_t keys)
+{
+    counter_add(x->counters, reads[(size_t)(uint8_t)x->session->db].hits, keys);
+}
+static inline void count_misses(struct exec *x, uint64_t keys)
+{
+    counter_add(x->counters, reads[(size_t)(uint8_t)x->session->db].misses, keys);
+}
+/* Takes back the hits and misses that were counted since *counts had the value `before`. */
+static inline void uncount_reads(struct read_counts *counts, struct read_counts before)
+{
+    __atomic_store_n(&counts->hits, before.hits, __ATOMIC_RELAXED);
+    __atomic_store_n(&counts->misses, before.misses, __ATOMIC_RELAXED);
+}
+
 /* ---- RESP replies, in the protocol version of the session ---- */
 void reply_ok(struct exec *x);
 void reply_simple(struct exec *x, const char *text);

@@ -154,6 +154,7 @@ struct server_baseline {
     pthread_mutex_t lock;
     struct counters counters;
     struct store_stats store;
+    uint64_t db_evicted[STORE_DATABASES_MAX];
 };
 
 /* CLIENT PAUSE and UNPAUSE at the `port` of a cluster; see pause.h. */
@@ -282,6 +283,7 @@ struct server {
     struct slow_requests *slow_requests; /* stats/slow_requests.h */
     struct hot_keys *hot_keys;           /* stats/hot_keys.h */
     struct history *history;             /* command/operator/history.h */
+    struct db_trends *db_trends;         /* command/operator/db_figures.h */
     uint64_t base_bytes;                 /* resident memory at the start, before there was any data */
     _Atomic uint64_t memory_peak;
     /* Resident memory outside the store, for example connections and buffers; measured by worker 0. */

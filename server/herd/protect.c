@@ -639,8 +639,7 @@ bool protect_end(struct exec *x, struct several_keys *several)
         return false;
     }
     out_cut(x->out, several->mark, several->pins);
-    __atomic_store_n(&x->counters->keyspace_hits, several->hits, __ATOMIC_RELAXED);
-    __atomic_store_n(&x->counters->keyspace_misses, several->misses, __ATOMIC_RELAXED);
+    uncount_reads(exec_reads(x), several->reads);
     __atomic_store_n(&x->counters->expired_on_read, several->expired, __ATOMIC_RELAXED);
     __atomic_store_n(&x->counters->mc_get_expired, several->mc_expired, __ATOMIC_RELAXED);
     return true;

@@ -107,9 +107,11 @@ bool protect_untold(struct exec *x, struct slice name, bool several, bool *has_p
 enum { PROTECT_MISSED_MAX = 128, PROTECT_STALE_MAX = 64 };
 struct several_keys {
     size_t mark, pins;
-    uint64_t hits, misses, expired, mc_expired; /* the values of the counters at the beginning */
-    bool has_place;                             /* among the fetches that a rule allows */
-    unsigned missed_len;                        /* keys that the client may have to load */
+    /* The values of the counters at the beginning. */
+    struct read_counts reads;
+    uint64_t expired, mc_expired;
+    bool has_place;      /* among the fetches that a rule allows */
+    unsigned missed_len; /* keys that the client may have to load */
     struct key missed[PROTECT_MISSED_MAX];
     /* Keys that were answered with an expired value, which are recorded at the end. */
     unsigned stale_len;
@@ -122,8 +124,7 @@ static inline void protect_begin(struct exec *x, struct several_keys *several)
 {
     several->mark = out_mark(x->out);
     several->pins = x->out->pins_len;
-    several->hits = x->counters->keyspace_hits;
-    several->misses = x->counters->keyspace_misses;
+    several->reads = *exec_reads(x);
     several->expired = x->counters->expired_on_read;
     several->mc_expired = x->counters->mc_get_expired;
     several->missed_len = several->stale_len = several->timed_len = 0;

@@ -91,6 +91,7 @@ struct store {
         flushed_ms[STORE_DATABASES_MAX];             /* when each database was last emptied; 0: never */
     _Atomic int64_t swapped_ms[STORE_DATABASES_MAX]; /* the same for SWAPDB; 0 after a flush */
     _Atomic bool keep_always[STORE_DATABASES_MAX];
+    _Atomic uint8_t owners[STORE_DATABASES_MAX];         /* see db_usage.h */
     alignas(64) _Atomic uint64_t misses[REMOVAL_CAUSES]; /* see removal_log.h */
     /* the latest second with a sampled miss (upper half), and how many there were in it (lower half) */
     _Atomic uint64_t misses_lately;
@@ -195,6 +196,11 @@ static inline struct grouped grouped_in(const struct key *key, const struct stor
                             .key = {key->data, key->len},
                             .tags = tags != NULL ? (const uint8_t *)tags->tags : NULL,
                             .tags_len = tags != NULL ? tags->len : 0};
+}
+
+static inline uint8_t owner_of(const struct store *store, unsigned db)
+{
+    return atomic_load_explicit(&store->owners[db], memory_order_relaxed);
 }
 
 static inline uint32_t shard_number(const struct store *store, uint64_t hash)

@@ -8,6 +8,7 @@
 #include "cluster/placement.h"
 #include "server/base/escape.h"
 #include "server/tool/status_json.h"
+#include "server/tool/survey/db_totals.h"
 #include "server/tool/survey/health_verdict.h"
 #include "server/tool/survey/node_texts.h"
 #include "server/tool/survey/replicas.h"
@@ -145,6 +146,7 @@ static void show_findings(const redisReply *info)
     show_advice("warning", info, "config_advice");
     show_advice("warning", info, "kept_loss_advice");
     show_advice("warning", info, "kept_advice");
+    show_advice("warning", info, "database_advice");
     show_advice("warning", info, "backup_advice");
     show_advice("warning", info, "clients_advice");
 }
@@ -275,6 +277,7 @@ static void show_totals(const struct totals *all, const redisReply *info, const 
     else
         printf("\nTotals of %u nodes\n", all->nodes);
     show_stats(all);
+    db_totals_print(nodes);
     if (all->policies_differ)
         show_policies(nodes);
     for (size_t i = 1; i < nodes->elements; i++) {
@@ -318,8 +321,10 @@ static void show_cluster(struct node *node, const redisReply *info, const redisR
     show_node(info);
     show_share(info, &own);
     show_hints(info);
-    if (!has_totals)
-        show_stats(&own);
+    if (has_totals)
+        return;
+    show_stats(&own);
+    db_totals_print(nodes);
 }
 
 /* ---- the command ---- */
@@ -345,6 +350,13 @@ static void ask_cluster(struct node *node, struct status_replies *r)
     }
 }
 
+/* Their figures are in the reply to NODES, which the verdict on a single node does not need. */
+static void ask_databases(struct node *node, struct status_replies *r)
+{
+    if (r->info != NULL && figure(r->info, "cluster_members_alive") == 0)
+        r->nodes = node_texts_ask(node);
+}
+
 static void show_text(struct node *node, struct status_replies *r)
 {
     open_link(node);
@@ -357,6 +369,8 @@ static void show_text(struct node *node, struct status_replies *r)
 
         show_node(r->info);
         show_stats(&own);
+        ask_databases(node, r);
+        db_totals_print(r->nodes);
     }
     show_findings(r->info);
 }
@@ -393,6 +407,7 @@ static int show_verdict(struct node *node, struct status_replies *r, const struc
     struct health_verdict verdict = ask_health(node, r);
 
     if (args->status_json.is_set) {
+        ask_databases(node, r);
         status_json_print(node, r, &verdict);
     } else {
         printf("%s: ", states[verdict.state]);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "server/base/escape.h"
+#include "server/tool/survey/db_totals.h"
 #include "server/tool/survey/node_texts.h"
 #include "server/tool/survey/totals.h"
 
@@ -55,6 +56,26 @@ static json_t *totals(const struct status_replies *r)
     set_number(o, "requests_per_second", t.rate);
     set_number(o, "errors", t.errors);
     return o;
+}
+
+static json_t *databases(const struct status_replies *r)
+{
+    struct db_totals all[DB_TOTALS_MAX];
+    unsigned len = db_totals_read(r->nodes, all);
+    json_t *list = json_array();
+
+    for (const struct db_totals *t = all; t < all + len; t++) {
+        json_t *o = json_object();
+
+        set_number(o, "db", t->db);
+        set_number(o, "hits", t->hits);
+        set_number(o, "misses", t->misses);
+        set_number(o, "evicted", t->evicted);
+        set_number(o, "bytes", t->bytes);
+        set_number(o, "kept_bytes", t->kept_bytes);
+        json_array_append_new(list, o);
+    }
+    return list;
 }
 
 static json_t *member(const struct node *asked, const char *text)
@@ -134,6 +155,7 @@ void status_json_print(const struct node *node, const struct status_replies *r,
         json_object_set_new(o, "cluster",
                             figure(r->info, "cluster_members_alive") > 0 ? cluster(node, r) : json_null());
         json_object_set_new(o, "totals", totals(r));
+        json_object_set_new(o, "databases", databases(r));
         json_object_set_new(o, "advice", advice(node, r));
     }
     json_dumpf(o, stdout, JSON_INDENT(2));

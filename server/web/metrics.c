@@ -9,6 +9,7 @@
 #include "config.h"
 #include "server/aof/aof.h"
 #include "server/command/operator/backup_status.h"
+#include "server/command/operator/db_figures.h"
 #include "server/command/operator/max_age.h"
 #include "server/command/operator/why.h"
 #include "server/core/stats/slow_requests.h"
@@ -166,6 +167,38 @@ static void memory(struct server *server, struct out *to)
     counter(to, "items_dropped_total", "Items of dropped groups whose memory is free again.",
             (double)s.dropped);
     counter(to, "flushes_total", "How often a database was flushed.", (double)s.flushes);
+}
+
+static void databases(struct server *server, struct out *to)
+{
+    static const struct {
+        const char *name, *type, *help;
+        size_t offset;
+    } rows[] = {
+        {"database_hits_total", "counter", "Reads that found their key, by database.",
+         offsetof(struct db_figures, hits)},
+        {"database_misses_total", "counter", "Reads that did not find their key, by database.",
+         offsetof(struct db_figures, misses)},
+        {"database_evicted_total", "counter", "Items that were evicted, by database.",
+         offsetof(struct db_figures, evicted)},
+        {"database_bytes", "gauge", "Memory of the items of a database, including kept keys and replicas.",
+         offsetof(struct db_figures, bytes)},
+        {"database_kept_bytes", "gauge", "Memory of the kept keys of a database, without replicas.",
+         offsetof(struct db_figures, kept_bytes)},
+    };
+    struct db_figures all[STORE_DATABASES_MAX];
+    unsigned len = db_figures_get(server, all);
+
+    if (len == 0) /* so that the metrics exist on an empty node, too */
+        all[len++] = (struct db_figures){.db = 0};
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        head(to, rows[i].name, rows[i].type, rows[i].help);
+        for (const struct db_figures *f = all; f < all + len; f++) {
+            const uint64_t *value = (const void *)((const char *)f + rows[i].offset);
+
+            say(to, "corral_%s{db=\"%u\"} %llu\n", rows[i].name, f->db, (unsigned long long)*value);
+        }
+    }
 }
 
 static void clients(struct server *server, struct out *to)
@@ -599,6 +632,7 @@ void metrics_write(struct server *server, struct out *to)
     process(server, to);
     certificate(server, to);
     memory(server, to);
+    databases(server, to);
     journal_file(server, to);
     backups(server, to);
     protection(server, to);

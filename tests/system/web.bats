@@ -66,6 +66,14 @@ good_page()
     is 1 metric 'corral_command_duration_seconds_count{command="config|get"}'
 }
 
+@test "/metrics has the hits and misses of each database" {
+    start_node --http-port "$HTTP_PORT"
+    is OK cli -n 1 SET a value
+    cli -n 1 MGET a a missing
+    is 2 metric 'corral_database_hits_total{db="1"}'
+    is 1 metric 'corral_database_misses_total{db="1"}'
+}
+
 @test "Prometheus can read /metrics" {
     start_node --http-port "$HTTP_PORT" --cluster-enabled yes --cluster-port "$(free_port)" --cluster-link-port "$(free_port)" \
         --cluster-client-port "$(free_port)" --herd-protect 'a:*' --origin 'o:*' redis://127.0.0.1:1

@@ -8,12 +8,12 @@ enum { ATTEMPTS = 3 };
 static bool attempt(struct exec *x, const struct request *rq, moment_reader *read, struct read_set *set)
 {
     struct counters *c = x->counters;
-    uint64_t hits = c->keyspace_hits, misses = c->keyspace_misses, expired = c->expired_on_read;
+    struct read_counts reads = *exec_reads(x);
+    uint64_t expired = c->expired_on_read;
 
     if (read(x, rq, set))
         return true;
-    __atomic_store_n(&c->keyspace_hits, hits, __ATOMIC_RELAXED);
-    __atomic_store_n(&c->keyspace_misses, misses, __ATOMIC_RELAXED);
+    uncount_reads(exec_reads(x), reads);
     __atomic_store_n(&c->expired_on_read, expired, __ATOMIC_RELAXED);
     return false;
 }

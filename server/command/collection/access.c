@@ -200,7 +200,7 @@ enum access_found reading_missed(struct exec *x, const struct key *key, const st
         if (verdict != PROTECT_PARKED && (verdict != PROTECT_RETRY || tries == TRIES))
             break;
         /* The key will be read again, and this read is counted then. */
-        __atomic_store_n(&x->counters->keyspace_misses, misses, __ATOMIC_RELAXED);
+        __atomic_store_n(&exec_reads(x)->misses, misses, __ATOMIC_RELAXED);
         __atomic_store_n(&x->counters->expired_on_read, expired, __ATOMIC_RELAXED);
         if (verdict == PROTECT_PARKED)
             return ACCESS_REFUSED;

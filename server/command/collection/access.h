@@ -57,7 +57,7 @@ static inline enum access_found reading_open_first(struct exec *x, const struct 
 }
 /* The two slow parts of reading_fetch() in fills/hash_fills.h. The first returns ACCESS_ABSENT if the client
  * must get a miss although the hash exists, and ACCESS_REFUSED if it waits for the rest of the hash. The
- * second gets the values that keyspace_misses and expired_on_read had before the miss. */
+ * second gets the values that the counters of misses and expired keys had before the miss. */
 enum access_found reading_may_show(struct exec *x, const struct key *key, const struct request *rq,
                                    struct reading *r);
 enum access_found reading_missed(struct exec *x, const struct key *key, const struct request *rq,

@@ -40,7 +40,7 @@ reading_fetch(struct exec *x, const struct key *key, const struct request *rq, b
     if (((refreshes && protect_on(x)) || x->woken) &&
         (found = reading_may_show(x, key, rq, r)) != ACCESS_FOUND)
         return found;
-    uint64_t misses = x->counters->keyspace_misses, expired = x->counters->expired_on_read;
+    uint64_t misses = exec_reads(x)->misses, expired = x->counters->expired_on_read;
 
     found = reading_open(x, key, COLLECTION_HASH, r);
     return found != ACCESS_ABSENT ? found : reading_missed(x, key, rq, r, misses, expired);

@@ -120,8 +120,8 @@ void bin_get(struct exec *x, struct request *rq, const struct binary_header *h, 
     } else {
         count_get(x, hit);
     }
-    counter_add(x->counters, keyspace_hits, hit);
-    counter_add(x->counters, keyspace_misses, !hit);
+    count_hits(x, hit);
+    count_misses(x, !hit);
     if (!hit && !(verb->marks & WITH_TIME) && slice_equals(rq->argv[1], slice_of(MEMCACHE_CLUSTER_KEY)))
         answer_nodes(x, h, verb, rq->argv[1]);
     else if (!hit)

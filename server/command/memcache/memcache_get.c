@@ -106,8 +106,8 @@ static void count_gets(struct exec *x, uint32_t keys, uint32_t hits)
     counter_add(x->counters, mc_cmd_get, keys);
     counter_add(x->counters, mc_get_hits, hits);
     counter_add(x->counters, mc_get_misses, keys - hits);
-    counter_add(x->counters, keyspace_hits, hits);
-    counter_add(x->counters, keyspace_misses, keys - hits);
+    count_hits(x, hits);
+    count_misses(x, keys - hits);
 }
 
 /* Prefetches the next keys together, and writes their values, until the piece is full. Adds the number of
@@ -265,8 +265,8 @@ static void touch_or_miss(struct exec *x, const struct key *key, bool hit, insta
         counter_add(x->counters, mc_cmd_touch, 1);
         counter_add(x->counters, mc_touch_misses, 1);
     }
-    counter_add(x->counters, keyspace_hits, hit);
-    counter_add(x->counters, keyspace_misses, !hit);
+    count_hits(x, hit);
+    count_misses(x, !hit);
     note_get(x, key_slice(key), hit);
 }
 

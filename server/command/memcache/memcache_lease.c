@@ -157,8 +157,8 @@ void mc_lease_get(struct exec *x, struct request *rq)
     counter_add(x->counters, mc_cmd_get, keys);
     counter_add(x->counters, mc_get_hits, hits);
     counter_add(x->counters, mc_get_misses, keys - hits);
-    counter_add(x->counters, keyspace_hits, hits);
-    counter_add(x->counters, keyspace_misses, keys - hits);
+    count_hits(x, hits);
+    count_misses(x, keys - hits);
 }
 
 /* ---- lease-set ---- */

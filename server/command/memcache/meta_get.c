@@ -152,8 +152,8 @@ static void count_mg(struct exec *x, const struct meta_request *meta, bool hit)
     bool touched = hit && meta->has_exptime;
 
     counter_add(x->counters, mc_cmd_meta, 1);
-    counter_add(x->counters, keyspace_hits, hit);
-    counter_add(x->counters, keyspace_misses, !hit);
+    count_hits(x, hit);
+    count_misses(x, !hit);
     if (touched) {
         counter_add(x->counters, mc_cmd_touch, 1);
         counter_add(x->counters, mc_touch_hits, 1);

@@ -19,6 +19,7 @@
 #include "server/core/state.h"
 #include "server/command/handlers.h"
 #include "server/command/operator/backup_status.h"
+#include "server/command/operator/db_figures.h"
 #include "server/command/operator/history.h"
 #include "server/command/operator/keep_advice.h"
 #include "server/command/operator/key_rules_sync.h"
@@ -145,6 +146,20 @@ static void say_stats(struct exec *x, struct out *text)
     }
 }
 
+/* Adds a word such as db1=hits:90,misses:10,... for each database. */
+static void say_databases(struct server *server, struct out *text)
+{
+    struct db_figures all[STORE_DATABASES_MAX];
+    unsigned len = db_figures_get(server, all);
+
+    for (const struct db_figures *f = all; f < all + len; f++) {
+        say(text, " db%u=hits:%" PRIu64 ",misses:%" PRIu64 ",recent_hits:%" PRIu64 ",recent_misses:%" PRIu64,
+            f->db, f->hits, f->misses, f->recent_hits, f->recent_misses);
+        say(text, ",bytes:%" PRIu64 ",kept_bytes:%" PRIu64 ",evicted:%" PRIu64, f->bytes, f->kept_bytes,
+            f->evicted);
+    }
+}
+
 static void say_protection(struct exec *x, struct out *text)
 {
     struct protection p;
@@ -202,7 +217,7 @@ static void say_advice(struct exec *x, const struct cluster_voters *voters, stru
          about_copies[FOLLOW_ADVICE_MAX], about_rules[KEY_RULES_ADVICE_MAX], about_kept[KEEP_ADVICE_MAX];
     const char *about_misses = why_advice(x->server, x->now);
     struct advice_kind kind;
-    char about_herds[ADVICE_TEXT_MAX];
+    char about_herds[ADVICE_TEXT_MAX], about_databases[DB_ADVICE_MAX];
 
     if (voters != NULL)
         consistency_advice(voters, about_voters);
@@ -220,6 +235,9 @@ static void say_advice(struct exec *x, const struct cluster_voters *voters, stru
     keep_advice_on_replica(x->server, x->steady, about_kept);
     if (about_kept[0] != '\0')
         say(text, "\n! %s", about_kept);
+    for (unsigned i = 0; i < DB_ADVICE_KINDS; i++)
+        if (db_advice(x->server, i, about_databases))
+            say(text, "\n! %s", about_databases);
     if (about_misses[0] != '\0')
         say(text, "\n! %s", about_misses);
     history_advice(x->server, about_clients);
@@ -309,6 +327,7 @@ void cmd_nodes(struct exec *x, struct request *rq)
         status.absent.count = 0;
     say_place(x, &text);
     say_stats(x, &text);
+    say_databases(x->server, &text);
     say_protection(x, &text);
     say_waits(status.unserved, &text);
     say_advice(x, x->server->control != NULL && x->asked == NULL ? &status.voters : NULL, &text);

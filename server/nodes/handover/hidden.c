@@ -2,6 +2,7 @@
 
 #include "server/base/lock.h"
 #include "server/nodes/handover/handover_inside.h"
+#include "server/store/usage/db_usage.h"
 
 struct hidden *hidden_of(const struct server *server)
 {
@@ -26,6 +27,7 @@ uint8_t hidden_create(struct server *server, unsigned owner, unsigned db, bool i
         if (h->owners[i] != HIDDEN_NOBODY)
             continue;
         store_keep_always(server->store, i, is_kept);
+        store_set_owner(server->store, i, db);
         h->clients[i] = (uint8_t)db;
         h->owners[i] = (uint8_t)owner;
         h->databases[owner][is_kept][db] = (uint8_t)i;

@@ -287,11 +287,11 @@ static void give(struct exec *x, const struct request *rq, struct slice reply)
 }
 
 /* The key's node never sees these reads, and dashboards compute the hit ratio from the usual counters. */
-static void count_hits(struct exec *x, uint32_t keys)
+static void count_near_hits(struct exec *x, uint32_t keys)
 {
     counter_add(x->counters, near_hits, keys);
     if (!(x->session->modes & SESSION_NO_TOUCH))
-        counter_add(x->counters, keyspace_hits, keys);
+        count_hits(x, keys);
     if (x->session->dialect == DIALECT_MEMCACHE) {
         counter_add(x->counters, mc_cmd_get, keys);
         counter_add(x->counters, mc_get_hits, keys);
@@ -310,7 +310,7 @@ bool near_give(struct exec *x, const struct entry *e, struct slice reply, const 
     if (!borrowed_was_good(x->server->borrowed, read->ticket, &n->now))
         return false;
     give(x, &e->request, reply);
-    count_hits(x, 1);
+    count_near_hits(x, 1);
     if (x->session->dialect == DIALECT_RESP)
         stats_count(&stats_of(x->worker->stats, e->command)->calls);
     return true;
@@ -460,7 +460,7 @@ struct slice near_find_part(struct exec *x, const struct command *c, const struc
     if (*tickets == 0 || !join_copies(&p, &n->reply) || find_tickets(&p) != *tickets)
         return none;
     renew_part(&p, holder);
-    count_hits(x, p.len);
+    count_near_hits(x, p.len);
     *tickets = 0;
     return (struct slice){n->reply.data, n->reply.len};
 }

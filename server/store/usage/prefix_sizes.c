@@ -1,4 +1,4 @@
-#include "server/store/prefix_sizes.h"
+#include "server/store/usage/prefix_sizes.h"
 
 #include "server/store/visits.h"
 
