@@ -213,10 +213,25 @@ Field | Meaning
 `client_memory` | Buffers and unread replies of clients, also in their sockets, at most `client_memory_max`
 `hung_up_clients` | Clients that have disconnected while a request still waits
 `kept_keys`, `kept_bytes` | Kept keys and their memory, at most `kept_bytes_max`. Both include replicas, whose number is `kept_replica_keys`. `kept_by_policy` is 1 if `noeviction` selects them
-`kept_refused` | Writes that `keep-memory` has refused
+`kept_refused` | Writes that `keep-memory` or `db-keep-memory` has refused
 `kept_protected` | Whether the kept keys have [a valid replica](GUARANTEES.md#when-a-node-has-no-valid-replica). `kept_unprotected_reason` says why not, and `kept_protected_changed_seconds_ago` for how long
 `journal_groups`, `journal_bytes` | Recorded changes of kept keys, and their size
 `journal_large_rewrites` | How often a collection or filter of 64 KB or more was recorded as a whole, for example after `SUNIONSTORE`
+
+## Fields of INFO databases
+
+Each database in use has a line, and its metrics have the label `db`.
+
+Field | Metric | Meaning
+---|---|---
+`hits`, `misses` | `corral_database_hits_total`, `corral_database_misses_total` | Reads that found their key, and those that did not
+`evicted` | `corral_database_evicted_total` | Its items that were evicted
+`bytes` | `corral_database_bytes` | The size of its items, including the next two
+`kept_bytes` | `corral_database_kept_bytes` | The size of its kept keys
+`replica_bytes` | | The size of the replicas that this node has for others
+`reserved_memory` | `corral_database_reserved_bytes` | Its `db-reserved-memory`, or 0
+`maxmemory` | `corral_database_limit_bytes` | Its `db-maxmemory`, or 0
+`keep_memory` | `corral_database_kept_limit_bytes` | Its `db-keep-memory`, or 0
 
 ## Fields of INFO herd
 

@@ -114,11 +114,16 @@ static enum store_status put(struct exec *x, const struct key *key, struct store
     return status;
 }
 
-/* A move needs no memory. But if the key is kept only under its new name, it counts for keep-memory. */
+/* A move needs no memory. But if the key is kept only under its new name, it counts for keep-memory. In
+ * another database, it counts for that one's db-keep-memory. */
 static bool may_move(struct exec *x, const struct key *from, const struct key *to, size_t bytes)
 {
-    return !store_keeps(x->store, to->db, key_slice(to)) ||
-           store_keeps(x->store, from->db, key_slice(from)) || store_may_keep(x->store, x->local, bytes);
+    bool was_kept = store_keeps(x->store, from->db, key_slice(from));
+
+    if (!store_keeps(x->store, to->db, key_slice(to)) || (was_kept && from->db == to->db))
+        return true;
+    return store_db_may_keep(x->local, to->db, bytes, x->now) &&
+           (was_kept || store_may_keep(x->store, x->local, bytes));
 }
 
 enum transfer_status { TRANSFERRED, TRANSFER_ABSENT, TRANSFER_OCCUPIED, TRANSFER_REFUSED };

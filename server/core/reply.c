@@ -173,6 +173,12 @@ bool reply_not_integer(struct exec *x)
 
 const char *no_room_error(const struct exec *x)
 {
+    enum db_limit limit = x->local != NULL ? store_db_limit_reached(x->local) : DB_LIMIT_NONE;
+
+    if (limit == DB_LIMIT_KEPT_MAX)
+        return NO_ROOM " The kept keys of this database have used up its 'db-keep-memory'.";
+    if (limit == DB_LIMIT_MAX)
+        return NO_ROOM " The value is larger than the 'db-maxmemory' of this database.";
     if (x->local != NULL && store_keep_was_full(x->local))
         return NO_ROOM " The kept keys have used up their part of it, which is 'keep-memory'.";
     if (x->options != NULL && options_assume_noeviction(x->options))

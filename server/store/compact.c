@@ -12,6 +12,7 @@
 #include "server/store/shard.h"
 
 #include "server/base/check.h"
+#include "server/store/store_inside.h"
 
 enum {
     LOW_WATER = 3,           /* a run begins if fewer segments are free */
@@ -67,7 +68,7 @@ static bool begin(struct shard *s, uint32_t longest)
     struct compaction *c = &s->compaction;
     uint32_t start = 0, best = longest + 1;
 
-    for (unsigned queue = 0; queue < LOG_QUEUES; queue++)
+    for (unsigned queue = 0; queue < s->log.queues_len; queue++)
         best = shortest_run(s, queue, best, &start);
     if (start == 0)
         return false;
@@ -235,6 +236,29 @@ bool compact_slice(struct shard *s, uint32_t longest, uint32_t bytes)
             break;
         bytes -= done;
     }
+    return true;
+}
+
+enum { MOVES_RUN_MAX = 64 /* compaction copies at most so many segments to free one */ };
+
+void compact_note_move(struct shard *s, const struct found *f)
+{
+    s->moves_unpaid += (uint64_t)f->shape.size * MOVES_RUN_MAX;
+}
+
+/* Each item that moves leaves dead bytes, and these are all over the log. So the move waits for compaction
+ * when the log has grown by a few megabytes. With less leeway, compaction would copy much more. It waits only
+ * for its own part of that work, because writers may keep the log full. */
+bool compact_before_moves(struct shard *s)
+{
+    enum { LEEWAY_BYTES = 4 << 20, COPIED = 64 * 1024 };
+    uint32_t leeway =
+        LEEWAY_BYTES / s->store->shards_len / s->log.segment_bytes + s->log_target / MOVES_RUN_MAX;
+
+    if (s->moves_unpaid < COPIED || s->log.in_use <= s->log_target + leeway ||
+        !compact_slice(s, MOVES_RUN_MAX, COPIED))
+        return false;
+    s->moves_unpaid -= COPIED;
     return true;
 }
 

@@ -177,7 +177,7 @@ static uint32_t stable_version(struct shard *s, struct bucket *home)
     }
 }
 
-/* Notes a hit of the item at `ref` for the policy, or a miss if `ref` is 0. */
+/* Notes a hit of the item at `ref` for the policy, or a miss; see struct touch. */
 static void remember_touch(struct store_local *local, struct shard *s, const struct key *key, item_ref ref)
 {
     struct touch_ring *ring = &local->rings[s - local->store->shards];
@@ -224,7 +224,7 @@ static void sample_miss(struct store_local *local, struct shard *s, const struct
     if (__builtin_expect(--local->misses_to_probe < 0, 0))
         removals_probe(local, key, now, cause);
     if ((wants & WANTS_MISSES) && cause == REMOVAL_UNKNOWN)
-        remember_touch(local, s, key, 0);
+        remember_touch(local, s, key, key->db);
     if (__builtin_expect(wants & WANTS_SAMPLES, 0))
         sampling_missed(local, key, now);
 }

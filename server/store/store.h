@@ -134,6 +134,7 @@ struct store_config {
     uint64_t collection_max;
     unsigned shards;        /* a power of two. 0: the store chooses it from memory_max and workers */
     unsigned workers;       /* number of store_locals that will exist */
+    unsigned shares;        /* number of databases that will get a share, see shares.h. It may change later */
     uint32_t segment_bytes; /* a power of two, 256 KiB to 2 MiB. 0: the store chooses it */
     enum evict_scope scope;
     const struct evict_type *policy; /* may be NULL only if scope is EVICT_NOTHING */

@@ -5,6 +5,7 @@
 #include "cluster/slot.h"
 #include "server/evict/auto.h"
 #include "server/store/copied.h"
+#include "server/store/eviction/keep_full.h"
 #include "server/store/eviction/keep_watch.h"
 #include "server/store/eviction/overdraft.h"
 #include "server/store/prefetch_queue.h"
@@ -91,7 +92,12 @@ struct store {
         flushed_ms[STORE_DATABASES_MAX];             /* when each database was last emptied; 0: never */
     _Atomic int64_t swapped_ms[STORE_DATABASES_MAX]; /* the same for SWAPDB; 0 after a flush */
     _Atomic bool keep_always[STORE_DATABASES_MAX];
-    _Atomic uint8_t owners[STORE_DATABASES_MAX];         /* see db_usage.h */
+    _Atomic uint8_t owners[STORE_DATABASES_MAX]; /* see db_usage.h */
+    struct {
+        _Atomic uint64_t reserved, max, kept_max;
+    } limits[STORE_DATABASES_MAX];                       /* struct db_limits, by owner */
+    uint8_t part_of[STORE_DATABASES_MAX];                /* by owner. The shards have copies, see shares.h */
+    alignas(64) _Atomic uint64_t part_bytes[PARTS_MAX];  /* the sums of what the shards have reported */
     alignas(64) _Atomic uint64_t misses[REMOVAL_CAUSES]; /* see removal_log.h */
     /* the latest second with a sampled miss (upper half), and how many there were in it (lower half) */
     _Atomic uint64_t misses_lately;
@@ -146,8 +152,10 @@ struct store_local {
     struct prefetch_queue prefetches;
     struct own_writes own;
     struct keep_changes keep_changes;
-    bool expects_locks; /* see store_expect_locks() */
-    bool keep_was_full; /* see store_keep_was_full() */
+    bool expects_locks;     /* see store_expect_locks() */
+    bool keep_was_full;     /* see store_keep_was_full() */
+    enum db_limit db_limit; /* see store_db_limit_reached() */
+    bool exceeds_db_max;    /* the item that is being refused is larger than db-maxmemory */
     /* misses of this worker that no new key has followed yet, see evict_type.unasked */
     uint32_t open_misses;
     int32_t misses_to_probe;       /* so many misses pass before the next probe; see removal_log.h */

@@ -73,6 +73,9 @@ static json_t *databases(const struct status_replies *r)
         set_number(o, "evicted", t->evicted);
         set_number(o, "bytes", t->bytes);
         set_number(o, "kept_bytes", t->kept_bytes);
+        set_number(o, "reserved_bytes", t->reserved_memory);
+        set_number(o, "maxmemory_bytes", t->maxmemory);
+        set_number(o, "keep_memory_bytes", t->keep_memory);
         json_array_append_new(list, o);
     }
     return list;

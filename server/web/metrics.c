@@ -185,6 +185,12 @@ static void databases(struct server *server, struct out *to)
          offsetof(struct db_figures, bytes)},
         {"database_kept_bytes", "gauge", "Memory of the kept keys of a database, without replicas.",
          offsetof(struct db_figures, kept_bytes)},
+        {"database_reserved_bytes", "gauge", "The db-reserved-memory of a database, or 0.",
+         offsetof(struct db_figures, limits.reserved)},
+        {"database_limit_bytes", "gauge", "The db-maxmemory of a database, or 0.",
+         offsetof(struct db_figures, limits.max)},
+        {"database_kept_limit_bytes", "gauge", "The db-keep-memory of a database, or 0.",
+         offsetof(struct db_figures, limits.kept_max)},
     };
     struct db_figures all[STORE_DATABASES_MAX];
     unsigned len = db_figures_get(server, all);

@@ -11,6 +11,7 @@ import orders
 import sentinels
 import snapshots
 import sessions
+import shares
 import steps
 import time_steps
 from loss_plan import LossPlan, is_about_losses
@@ -34,6 +35,7 @@ def plan_of(seed):
     deleters.switch_on(plan, may_add_step=type(plan) is Plan)
     admins.switch_on(plan, may_add_step=type(plan) is Plan)
     limits.switch_on(plan)
+    shares.switch_on(plan, may_add_step=type(plan) in (Plan, StandbyPlan))
     accounts.switch_on(plan)
     orders.switch_on(plan)
     return plan

@@ -202,12 +202,14 @@ static const char *apply(struct server *server, struct change *c)
 }
 
 /* Restores all options that differ from `before`. These may be more than the request has named, because some
- * options change others, for example client-output-buffer-limit. */
+ * options change others, for example client-output-buffer-limit. They take effect when all have their old
+ * values, because some depend on others. */
 static void undo_changes(struct server *server, struct change *changes, size_t n,
                          const struct options *before)
 {
     char was[OPTION_VALUE_MAX], is[OPTION_VALUE_MAX];
     struct option_error ignored;
+    bool is_restored[OPTIONS_OWN + OPTIONS_REDIS] = {0};
 
     for (size_t i = 0; i < options_count_all(); i++) {
         const char *name = options_find(options_name(i));
@@ -216,7 +218,11 @@ static void undo_changes(struct server *server, struct change *changes, size_t n
         if (strcmp(was, is) == 0)
             continue;
         options_change(&server->options, name, was, &ignored);
-        server_apply_option(server, name);
+        is_restored[i] = true;
+    }
+    for (size_t i = 0; i < options_count_all(); i++) {
+        if (is_restored[i])
+            server_apply_option(server, options_find(options_name(i)));
     }
     for (size_t i = 0; i < n; i++) {
         if (changes[i].exchanged)

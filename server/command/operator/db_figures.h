@@ -4,7 +4,7 @@
 #ifndef CORRAL_DB_FIGURES_H
 #define CORRAL_DB_FIGURES_H
 
-#include "server/store/store.h"
+#include "server/store/usage/db_usage.h"
 
 struct server;
 struct db_trends;
@@ -20,12 +20,13 @@ struct db_figures {
     uint64_t recent_hits, recent_misses; /* in about the last half minute */
     uint64_t bytes;                      /* includes the next two */
     uint64_t kept_bytes, replica_bytes;
+    struct db_limits limits;
 };
 
-/* Writes the figures of the databases that are or were in use, and returns their number. */
+/* Writes the figures of the databases that have limits, or are or were in use, and returns their number. */
 unsigned db_figures_get(struct server *server, struct db_figures out[STORE_DATABASES_MAX]);
 
-enum { DB_ADVICE_KINDS = 1, DB_ADVICE_MAX = 256 };
+enum { DB_ADVICE_KINDS = 4, DB_ADVICE_MAX = 256 };
 /* Returns false if there is no advice of this kind. */
 bool db_advice(struct server *server, unsigned kind, char text[DB_ADVICE_MAX]);
 

@@ -20,6 +20,7 @@
 #include "server/command/handlers.h"
 #include "server/command/operator/backup_status.h"
 #include "server/command/operator/db_figures.h"
+#include "server/command/operator/db_options.h"
 #include "server/command/operator/history.h"
 #include "server/command/operator/keep_advice.h"
 #include "server/command/operator/key_rules_sync.h"
@@ -146,18 +147,25 @@ static void say_stats(struct exec *x, struct out *text)
     }
 }
 
-/* Adds a word such as db1=hits:90,misses:10,... for each database. */
+/* Adds a word such as db1=hits:90,misses:10,... for each database, and one by which the nodes can
+ * be compared. */
 static void say_databases(struct server *server, struct out *text)
 {
     struct db_figures all[STORE_DATABASES_MAX];
     unsigned len = db_figures_get(server, all);
+    uint32_t digest;
 
     for (const struct db_figures *f = all; f < all + len; f++) {
         say(text, " db%u=hits:%" PRIu64 ",misses:%" PRIu64 ",recent_hits:%" PRIu64 ",recent_misses:%" PRIu64,
             f->db, f->hits, f->misses, f->recent_hits, f->recent_misses);
         say(text, ",bytes:%" PRIu64 ",kept_bytes:%" PRIu64 ",evicted:%" PRIu64, f->bytes, f->kept_bytes,
             f->evicted);
+        say(text, ",reserved_memory:%" PRIu64 ",maxmemory:%" PRIu64 ",keep_memory:%" PRIu64,
+            f->limits.reserved, f->limits.max, f->limits.kept_max);
     }
+    LOCKED(&server->options_lock);
+    if ((digest = db_options_digest(&server->options)) != 0)
+        say(text, " db_options=%" PRIu32, digest);
 }
 
 static void say_protection(struct exec *x, struct out *text)

@@ -10,9 +10,10 @@ uint8_t store_edit_rank(struct store_edit *e)
 
     if (f.ref == 0)
         return 0;
+    unsigned queue = shard_queue_of(e->shard, f.ref);
     return (uint8_t)(bucket_hits(index_bucket(&e->shard->index, f.place.id), slot_of(f.place.id)) |
                      (e->fetched ? RANK_FETCHED : 0) |
-                     (shard_queue_of(e->shard, f.ref) == 1 ? RANK_MAIN : 0));
+                     (queue % EVICT_QUEUES_MAX == 1 && !queue_is_aside(queue) ? RANK_MAIN : 0));
 }
 
 bool store_is_unevictable(const struct store *store, unsigned db, struct slice name, bool expires)

@@ -61,17 +61,37 @@ void policy_change_abandon(struct policy_change *change)
     *change = (struct policy_change){0};
 }
 
-void policy_change_begin(struct shard *s, const struct policy_change *prepared)
+static void add_place(struct shard *s, uint32_t *segment)
 {
     struct policy_change *change = &s->policy_change;
+    const struct segment *g = &s->log.segments[*segment];
 
-    *change = *prepared;
-    if (change->places == NULL)
-        return;
+    change->places[change->places_len++] = (struct policy_change_place){*segment, g->generation};
+    *segment = g->newer;
+}
+
+/* The parts of the shard take turns, so that each of them soon has items to evict. */
+static void list_places(struct shard *s)
+{
+    uint32_t next[LOG_QUEUES], listed;
+
     for (unsigned queue = 0; queue < LOG_QUEUES; queue++)
-        for (uint32_t n = s->log.queues[queue].oldest; n != 0; n = s->log.segments[n].newer)
-            change->places[change->places_len++] =
-                (struct policy_change_place){n, s->log.segments[n].generation};
+        next[queue] = s->log.queues[queue].oldest;
+    do {
+        listed = s->policy_change.places_len;
+        for (unsigned queue = 0; queue < s->log.queues_len; queue++)
+            if (next[queue] != 0 && queue != QUEUE_KEPT)
+                add_place(s, &next[queue]);
+    } while (s->policy_change.places_len > listed);
+    while (next[QUEUE_KEPT] != 0)
+        add_place(s, &next[QUEUE_KEPT]);
+}
+
+void policy_change_begin(struct shard *s, const struct policy_change *prepared)
+{
+    s->policy_change = *prepared;
+    if (prepared->places != NULL)
+        list_places(s);
 }
 
 void policy_change_admitted(struct shard *s, slot_id id)
@@ -99,6 +119,8 @@ static void take_from_old(struct shard *s, const struct found *f, uint64_t weigh
 
     CHECK(change->left > 0);
     change->left--;
+    if (shard_has_parts(s) && !queue_is_aside(queue))
+        shares_forget_item(s, queue, weight);
     if (change->from == NULL || shard_is_kept(s, f->ref))
         return;
     change->from_type->gone(change->from, f->place.id, f->hash, (uint32_t)weight, queue, EVICT_REMOVED);

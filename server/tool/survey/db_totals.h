@@ -11,12 +11,14 @@ struct db_totals {
     unsigned db;
     double hits, misses, recent_hits, recent_misses, evicted;
     double bytes, kept_bytes;
+    double reserved_memory, maxmemory, keep_memory;
 };
 
 /* Reads the result of node_texts_ask(), which may be NULL. Returns the number of databases that are in use.
  */
 unsigned db_totals_read(const redisReply *nodes, struct db_totals out[DB_TOTALS_MAX]);
-/* Prints a table, unless only one database is in use. */
+/* Prints a table, unless there is only one database without limits. Warns if the nodes have different limits.
+ */
 void db_totals_print(const redisReply *nodes);
 
 #endif

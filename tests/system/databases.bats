@@ -1,0 +1,150 @@
+#!/usr/bin/env bats
+# Several teams share a node or a cluster, each in its own database.
+
+setup() { load helper; }
+teardown() { stop_all; }
+
+# figure DATABASE NAME: prints a figure of INFO databases.
+figure() { cli INFO databases | sed -nE "s/^database$1:(.*,)?$2=([0-9]+).*/\2/p"; }
+status_has() { corral status | grep -E -- "$1"; }
+
+# store DATABASE PREFIX COUNT: stores values of 4 KB.
+store() { seq -f "SET $2%.0f $(printf '%04000d' 0)" "$3" | cli -n "$1" --pipe | grep 'errors: 0'; }
+# read_keys DATABASE PREFIX COUNT
+read_keys() { seq -f "GETRANGE $2%.0f 0 0" "$3" | cli -n "$1" --pipe | grep 'errors: 0'; }
+
+@test "each database has its own hits, misses and bytes" {
+    start_node --keep 'db:2'
+    is OK cli -n 1 SET a value
+    is OK cli -n 2 SET b value
+    cli -n 1 MGET a a missing
+    printf '%s\n' 'CLIENT NO-TOUCH ON' MULTI 'SELECT 2' 'GET b' EXEC 'GET missing' | cli -n 1
+    memcache 'get missing'
+    is 2 figure 1 hits
+    is 1 figure 1 misses
+    is 0 figure 2 hits
+    is 0 figure 2 misses
+    is 1 figure 0 misses
+    is 2 info keyspace_misses
+    is 0 figure 1 kept_bytes
+    is "$(info kept_bytes)" figure 2 kept_bytes
+    is "$(info store_live)" echo $(($(figure 1 bytes) + $(figure 2 bytes)))
+
+    is OK cli SWAPDB 1 3
+    is 2 figure 1 hits
+    is 0 figure 1 bytes
+    [ "$(figure 3 bytes)" -gt 0 ]
+    is OK cli CONFIG RESETSTAT
+    is "" figure 1 hits
+}
+
+@test "the status names a database that evicts the keys of another one, until that has a reservation" {
+    needs_web
+    start_node --maxmemory 16mb --maxmemory-policy lru --pack no --http-port "$HTTP_PORT"
+    store 1 page: 500
+    store 2 report: 8000
+    read_keys 1 page: 500
+    is 500 figure 1 evicted
+    eventually status_has '^warning +Database 2 is evicting the keys of database 1\. Protect database 1 with db-reserved-memory'
+    status_has '^ +1 +0\.0% +0\.0% +500 '
+    corral status --json | grep '"evicted": 500,'
+    curl -s "http://127.0.0.1:$HTTP_PORT/metrics" | grep -x 'corral_database_misses_total{db="1"} 500'
+
+    is OK cli CONFIG SET db-reserved-memory 1:50%
+    store 1 page: 500
+    store 2 report: 8000
+    is 500 cli -n 1 DBSIZE
+    eventually not status_has 'is evicting'
+    status_has '^ +1 .* 8\.0 MiB '
+}
+
+# bats test_tags=extended
+@test "the status page shows each database" {
+    needs_web
+    start_node --maxmemory 16mb --maxmemory-policy lru --pack no --http-port "$HTTP_PORT" --db-keep-memory 3:3mb
+    store 1 page: 500
+    store 2 report: 8000
+    read_keys 1 page: 500
+    browser 'Database 2 is evicting the keys of database 1' '0 B of 3.0 MB'
+}
+
+# bats test_tags=extended,long,computes
+@test "beside a batch job, a database with a reservation has the hit ratio of nodes of its own" {
+    needs python3
+    "$BATS_TEST_DIRNAME/databases/hit_ratios.py" 1 no allkeys-adaptive
+}
+
+@test "shares that cannot be kept are refused, and a refused change has no effect" {
+    start_node --maxmemory 16mb --db-reserved-memory '1:25%' --db-reserved-memory '2:8mb' --pack no
+    is $'db-reserved-memory\n1:25% 2:8mb' cli CONFIG GET db-reserved-memory
+    for words in 1 1: :1mb 16:1mb -1:1mb 1:101% 1:1.5% 1:many; do
+        cli CONFIG SET db-maxmemory "$words" | grep 'db-maxmemory needs words such as'
+    done
+    cli CONFIG SET db-reserved-memory '1:60% 2:50%' | grep 'more than maxmemory'
+    cli CONFIG SET maxmemory 9mb | grep 'more than maxmemory'
+    cli CONFIG SET db-maxmemory 2:1mb | grep 'more than its db-maxmemory'
+    cli CONFIG SET db-maxmemory "$(echo {3..9}:1mb)" | grep 'maxmemory is too small'
+    for policy in allkeys-random volatile-lru noeviction; do
+        cli CONFIG SET maxmemory-policy "$policy" | grep 'need an allkeys policy'
+    done
+    cli CONFIG SET db-reserved-memory '' maxmemory-policy noeviction keep wrong | grep 'CONFIG SET failed'
+    store 1 page: 500
+    store 3 report: 8000
+    is 500 cli -n 1 DBSIZE
+    refused --port "$(free_port)" --memcache-port 0 --maxmemory-policy noeviction --db-maxmemory 1:10%
+    [[ $output == *'need an allkeys policy'* ]]
+}
+
+@test "a reservation stays with the number of its database, and survives a restart" {
+    start_node --maxmemory 16mb --maxmemory-policy noeviction --pack no --save-file "$BATS_TEST_TMPDIR/items"
+    is OK cli CONFIG SET db-reserved-memory 1:50% maxmemory-policy allkeys-lru
+    is OK cli SWAPDB 1 2
+    store 1 page: 500
+    store 2 report: 8000
+    is 500 cli -n 1 DBSIZE
+    stop_node
+    start_node --maxmemory 16mb --maxmemory-policy noeviction --pack no --save-file "$BATS_TEST_TMPDIR/items"
+    store 2 report: 8000
+    is 500 cli -n 1 DBSIZE
+}
+
+@test "a database evicts its own keys at db-maxmemory" {
+    start_node --maxmemory 32mb --db-maxmemory 2:2mb --pack no
+    store 2 report: 2000
+    [ "$(figure 2 bytes)" -le $((2 << 20)) ]
+    [ "$(figure 2 bytes)" -gt $((3 << 19)) ]
+    head -c 3000000 /dev/zero | cli -n 2 -x SET large | grep "^OOM .* larger than the 'db-maxmemory'"
+}
+
+@test "a full db-keep-memory refuses only producers of its own database, with any policy" {
+    for policy in allkeys-adaptive noeviction; do
+        start_node --maxmemory 128mb --maxmemory-policy "$policy" --keep 'db:1 db:2' --db-keep-memory 1:1mb --pack no
+        seq -f "LPUSH jobs $(printf '%04000d' 0)%.0f" 300 | cli -n 1 | grep -m1 "^OOM .* 'db-keep-memory'"
+        seq -f 'LPUSH jobs %.0f' 1000 | cli -n 1 | tail -n 2 | grep ^OOM
+        cli -n 1 MSET a 1 b 2 | grep "^OOM .* 'db-keep-memory'"
+        cli -n 1 EVAL "return redis.call('LPUSH', KEYS[1], 1)" 1 jobs | grep ^OOM
+        printf '%s\n' MULTI 'SET a 1' 'SELECT 1' 'LPUSH jobs 1' EXEC | cli -n 2 | grep OOM
+        is 0 cli -n 2 DBSIZE
+        store 2 session: 500
+        is 9000001 cli -n 2 SETRANGE large 9000000 x # more than MOVE may overdraw
+        cli -n 2 MOVE large 1 | grep "^OOM .* 'db-keep-memory'"
+        cli -n 1 LMOVE jobs active RIGHT LEFT | grep '^0*1$'
+        eventually status_has 'Database 1 has reached its db-keep-memory'
+        grep 'db_keep_memory_full db=1 ' "$LOG"
+        is OK cli -n 1 FLUSHDB
+        is 1 cli -n 1 LPUSH jobs next
+        stop_node
+    done
+}
+
+@test "the options reach all nodes, and the status adds up the databases and compares the nodes" {
+    start_cluster 3 --maxmemory 32mb
+    is OK cli CONFIG SET db-reserved-memory 1:8mb
+    is $'db-reserved-memory\n1:8mb' only_at 2 CONFIG GET db-reserved-memory
+    store 1 page: 100
+    read_keys 1 page: 200
+    eventually status_has '^ +1 .* 50\.0% .* 24\.0 MiB '
+    not status_has differs
+    is OK only_at 1 CONFIG SET db-reserved-memory ''
+    status_has "db-keep-memory differs between"
+}
