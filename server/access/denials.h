@@ -4,13 +4,13 @@
 
 #include "protocol/bytes.h"
 
-enum denial_reason { DENIED_COMMAND, DENIED_KEY, DENIED_CHANNEL, DENIED_AUTH };
+enum denial_reason { DENIED_COMMAND, DENIED_KEY, DENIED_CHANNEL, DENIED_AUTH, DENIED_DATABASE };
 enum denial_context { DENIED_TOPLEVEL, DENIED_IN_MULTI, DENIED_IN_SCRIPT };
 
 struct denial {
     enum denial_reason reason;
     enum denial_context context;
-    struct slice object; /* the refused command, key or channel */
+    struct slice object; /* the refused command, key, channel or database */
     const char *user;
     const char *client; /* the client, as CLIENT LIST shows it */
     /* The log itself sets the following fields. */

@@ -400,6 +400,18 @@ bool rights_check_reads_all(const struct rights *rights, const struct request_ri
     return false;
 }
 
+uint8_t rights_first_database(const struct rights *rights)
+{
+    for (unsigned db = 0; db < SELECTOR_DATABASES; db++) {
+        for (const struct selector *s = rights->selectors; s < rights->selectors + rights->selectors_len;
+             s++) {
+            if ((s->from_all || s->rules != NULL) && selector_allows_database(s, (uint8_t)db))
+                return (uint8_t)db;
+        }
+    }
+    return 0;
+}
+
 bool rights_have_channel(const struct rights *rights, const struct request_word *channel)
 {
     const struct request_rights request = {.command = -1, .channels = channel, .channels_len = 1};

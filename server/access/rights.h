@@ -56,6 +56,9 @@ enum access rights_check(const struct rights *rights, const struct request_right
 /* Returns true if a selector allows the request, and also allows reading every key. SORT needs this for its
  * patterns. */
 bool rights_check_reads_all(const struct rights *rights, const struct request_rights *request);
+/* Returns the lowest database that a selector allows, or 0 if there is none. Selectors that allow no command
+ * do not count. */
+uint8_t rights_first_database(const struct rights *rights);
 /* Returns true if a selector allows this channel. */
 bool rights_have_channel(const struct rights *rights, const struct request_word *channel);
 

@@ -25,6 +25,7 @@ const char *rule_error_text(enum rule_error error)
         return "The password hash must be exactly 64 characters and contain only lowercase hexadecimal "
                "characters";
     case RULE_FIRST_ARGUMENT: return "Allowing first-arg of a subcommand is not supported";
+    case RULE_BAD_DATABASE: return "The provided database ID is out of range";
     case RULE_NO_MEMORY: return "Out of memory";
     }
     return "";
@@ -276,9 +277,38 @@ static void set_all(bool *all, struct patterns *patterns, bool allow)
     patterns_clear(patterns);
 }
 
+/* ---- databases ---- */
+
+static void set_all_databases(struct selector *s, bool allow)
+{
+    s->all_databases = allow;
+    memset(s->databases, allow ? 0xff : 0, sizeof s->databases);
+}
+
+/* Replaces the databases by a list like "1,2". */
+static enum rule_error set_databases(struct selector *s, const char *list)
+{
+    set_all_databases(s, false);
+    for (;; list++) {
+        struct slice word = {(const uint8_t *)list, strcspn(list, ",")};
+        int64_t db;
+
+        if (!slice_to_i64(word, &db))
+            return RULE_SYNTAX;
+        if (db < 0 || db >= SELECTOR_DATABASES)
+            return RULE_BAD_DATABASE;
+        s->databases[db / 64] |= UINT64_C(1) << db % 64;
+        if (*(list += word.len) == '\0')
+            return RULE_GOOD;
+    }
+}
+
+/* ---- the whole selector ---- */
+
 void selector_init(struct selector *s, bool all_channels)
 {
     *s = (struct selector){.all_channels = all_channels};
+    set_all_databases(s, true);
 }
 
 void selector_free(struct selector *s)
@@ -305,7 +335,11 @@ enum rule_error selector_apply(struct selector *s, const struct catalogue *catal
     else if (strcasecmp(rule, "nocommands") == 0 || strcasecmp(rule, "-@all") == 0)
         set_all_commands(s, false);
     else if (strcasecmp(rule, "alldbs") == 0)
-        return RULE_GOOD; /* a rule of Valkey 9.1; Corral does not restrict databases */
+        set_all_databases(s, true);
+    else if (strcasecmp(rule, "resetdbs") == 0)
+        set_all_databases(s, false);
+    else if (strncasecmp(rule, "db=", 3) == 0)
+        return set_databases(s, rule + 3);
     else if (rule[0] == '~' || rule[0] == '%')
         return add_keys(s, rule);
     else if (rule[0] == '&')
@@ -394,6 +428,15 @@ static bool allows_channel(const struct selector *s, const struct request_word *
     return false;
 }
 
+static bool allows_databases(const struct selector *s, const struct request_rights *request)
+{
+    for (unsigned i = 0; i < request->databases_len; i++) {
+        if (!selector_allows_database(s, request->databases[i]))
+            return false;
+    }
+    return s->all_databases || !request->uses_all_databases;
+}
+
 enum access selector_check(const struct selector *s, const struct request_rights *request, uint32_t *word)
 {
     *word = 0;
@@ -401,6 +444,8 @@ enum access selector_check(const struct selector *s, const struct request_rights
         return ACCESS_NO_COMMAND;
     if (request->also > 0 && !has_bit(s, (unsigned)request->also))
         return ACCESS_NO_COMMAND;
+    if (!allows_databases(s, request))
+        return ACCESS_NO_DATABASE;
     for (unsigned i = 0; i < request->keys_len && !s->all_keys; i++) {
         *word = request->keys[i].word;
         if (!allows_key(s, &request->keys[i]))
@@ -414,9 +459,11 @@ enum access selector_check(const struct selector *s, const struct request_rights
     return ACCESS_GIVEN;
 }
 
-bool selector_allows_key_command(const struct selector *s, unsigned row, struct slice key, unsigned use)
+bool selector_allows_key_command(const struct selector *s, unsigned row, uint8_t db, struct slice key,
+                                 unsigned use)
 {
-    return has_bit(s, row) && (s->all_keys || allows_key(s, &(struct request_word){.name = key, .use = use}));
+    return has_bit(s, row) && selector_allows_database(s, db) &&
+           (s->all_keys || allows_key(s, &(struct request_word){.name = key, .use = use}));
 }
 
 bool selector_reads_all(const struct selector *s)
@@ -460,6 +507,19 @@ void selector_print_channels(const struct selector *s, FILE *to)
         fprintf(to, "%s&%s", i > 0 ? " " : "", s->channels.rows[i].text);
 }
 
+void selector_print_databases(const struct selector *s, FILE *to)
+{
+    unsigned printed = 0;
+
+    for (unsigned db = 0; db < SELECTOR_DATABASES && !s->all_databases; db++) {
+        if (selector_allows_database(s, (uint8_t)db))
+            fprintf(to, "%s%u", printed++ > 0 ? "," : "db=", db);
+    }
+    if (printed == 0)
+        fputs(s->all_databases ? "alldbs" : "resetdbs", to);
+}
+
+/* Leaves out alldbs, because Redis does not know it. */
 void selector_print(const struct selector *s, FILE *to)
 {
     selector_print_keys(s, to);
@@ -467,5 +527,9 @@ void selector_print(const struct selector *s, FILE *to)
     fputs(s->all_channels ? "" : "resetchannels ", to);
     selector_print_channels(s, to);
     fputs(s->all_channels || s->channels.len > 0 ? " " : "", to);
+    if (!s->all_databases) {
+        selector_print_databases(s, to);
+        fputs(" ", to);
+    }
     selector_print_commands(s, to);
 }

@@ -1,7 +1,7 @@
-/* selector.h - redis's ACL rules about commands, keys and channels, and the check of requests against them.
- * A selector is a set of such rules. Each user has one, and may have more in parentheses. A single selector
- * must allow the whole request. Only selector_apply() changes a selector, and it is not called any more once
- * the selector is used for requests. */
+/* selector.h - redis's ACL rules about commands, keys and channels, Valkey's about databases, and the check
+ * of requests against them. A selector is a set of such rules. Each user has one, and may have more in
+ * parentheses. A single selector must allow the whole request. Only selector_apply() changes a selector, and
+ * it is not called any more once the selector is used for requests. */
 #ifndef CORRAL_SELECTOR_H
 #define CORRAL_SELECTOR_H
 
@@ -18,6 +18,7 @@ enum rule_error {
     RULE_NO_SUCH_PASSWORD,
     RULE_BAD_HASH,
     RULE_FIRST_ARGUMENT,
+    RULE_BAD_DATABASE,
     RULE_NO_MEMORY,
 };
 /* Returns the error message of redis. */
@@ -38,17 +39,20 @@ struct patterns {
     unsigned len;
 };
 
+enum { SELECTOR_DATABASES = 256 };
+
 struct selector {
     uint64_t commands[CATALOGUE_MAX / 64];
     bool all_commands; /* all bits in `commands` are set */
     bool from_all;     /* the rules remove commands from +@all; false: they add commands to -@all */
-    bool all_keys, all_channels;
+    bool all_keys, all_channels, all_databases;
+    uint64_t databases[SELECTOR_DATABASES / 64];
     struct patterns keys, channels;
     struct patterns first_words; /* rules like "select|0": allows the command with this first argument */
     char *rules;                 /* the rules about commands that follow +@all or -@all; NULL: none */
 };
 
-/* Creates a selector that allows nothing, or only all channels. */
+/* Creates a selector that allows all databases, and nothing else or only all channels. */
 void selector_init(struct selector *s, bool all_channels);
 void selector_free(struct selector *s); /* frees the contents, but not the struct */
 enum rule_error selector_apply(struct selector *s, const struct catalogue *catalogue, const char *rule);
@@ -71,17 +75,25 @@ struct request_rights {
     struct slice first_word; /* first argument; len 0: none */
     const struct request_word *keys, *channels;
     unsigned keys_len, channels_len;
+    bool uses_all_databases;
+    unsigned databases_len;
+    uint8_t databases[2];
 };
 /* The order matters: if selectors return different results, redis reports the last of these. */
-enum access { ACCESS_GIVEN, ACCESS_NO_COMMAND, ACCESS_NO_KEY, ACCESS_NO_CHANNEL };
+enum access { ACCESS_GIVEN, ACCESS_NO_COMMAND, ACCESS_NO_DATABASE, ACCESS_NO_KEY, ACCESS_NO_CHANNEL };
 /* *word is the position of the refused word in the request, or 0 for the command. */
 enum access selector_check(const struct selector *s, const struct request_rights *request, uint32_t *word);
+static inline bool selector_allows_database(const struct selector *s, uint8_t db)
+{
+    return s->databases[db / 64] >> db % 64 & 1;
+}
 /* Returns true if the selector allows the command of this row with any arguments, and this use of the key. */
-bool selector_allows_key_command(const struct selector *s, unsigned row, struct slice key, unsigned use);
+bool selector_allows_key_command(const struct selector *s, unsigned row, uint8_t db, struct slice key,
+                                 unsigned use);
 /* Returns true if the selector allows everything. */
 static inline bool selector_is_everything(const struct selector *s)
 {
-    return s->all_commands && s->all_keys && s->all_channels;
+    return s->all_commands && s->all_keys && s->all_channels && s->all_databases;
 }
 /* Returns true if the selector allows reading every key. */
 bool selector_reads_all(const struct selector *s);
@@ -91,6 +103,7 @@ bool selector_reads_all(const struct selector *s);
 void selector_print_commands(const struct selector *s, FILE *to);
 void selector_print_keys(const struct selector *s, FILE *to);
 void selector_print_channels(const struct selector *s, FILE *to);
+void selector_print_databases(const struct selector *s, FILE *to);
 /* Prints all rules. selector_apply() creates an equal selector from them, if it is called for each word. */
 void selector_print(const struct selector *s, FILE *to);
 

@@ -307,6 +307,7 @@ struct server {
     struct denials *denials;   /* access/denials.h */
     /* default_open: the user `default` needs no password. default_limited: it may not do everything. */
     _Atomic bool default_open, default_limited;
+    _Atomic int default_memcache_db; /* see user_memcache_database() */
     _Atomic uint64_t users_version;
     struct web *web;          /* web/web.h; NULL: http-port is off */
     struct tls_identity *tls; /* net/certificates.h, under options_lock; NULL: no TLS */

@@ -98,8 +98,8 @@ static bool reads_all_keys(const struct exec *x, const struct request *rq)
     return !(x->session->modes & SESSION_LIMITED) || permit_reads_prefix(x, rq, slice_of(""));
 }
 
-/* Returns false if it has replied with an error. Rights apply to all databases, so a kept database needs the
- * right to all names. */
+/* Returns false if it has replied with an error. The user needs its rights in all databases, and the right
+ * to all names if a whole database is kept. */
 static bool permit_kept_keys(struct exec *x, const struct request *rq)
 {
     const char *user = session_user_name(x->session);
@@ -118,8 +118,10 @@ static bool permit_kept_keys(struct exec *x, const struct request *rq)
         if (permit_reads_prefix(x, rq, prefix))
             continue;
         denied(x, DENIED_KEY, word, slice_of(user));
-        return reply_error(x, "NOPERM User %s may not read all kept keys. A backup needs the rule %%R~%.*s*",
-                           user, EXEC_QUOTED(prefix));
+        return reply_error(
+            x,
+            "NOPERM User %s may not read all kept keys. A backup needs the rule %%R~%.*s* in all databases",
+            user, EXEC_QUOTED(prefix));
     }
     return !store_has_moves(x->store) || reply_error(x, "TRYAGAIN the option keep has just changed");
 }

@@ -22,7 +22,8 @@ static bool __attribute__((noinline)) declare_any(struct exec *x, const struct e
 {
     struct worker *w = x->worker;
     struct gate_keys list;
-    bool is_listed = e->status == PARSE_DONE && e->command != NULL &&
+    /* A trusted memcached client gets its user, and so its database, with its first request. */
+    bool is_listed = e->status == PARSE_DONE && e->command != NULL && x->session->authenticated &&
                      used_keys_to_declare(x, e->command, &e->request, &list);
 
     if (gate_declare_now(x->server->gate, w->index, is_listed ? &list : NULL))
@@ -45,7 +46,8 @@ static void expect_claims(const struct worker *w, const struct entry *e)
 
 bool batch_declare(struct exec *x, const struct entry *e)
 {
-    if (e->status != PARSE_DONE || e->command == NULL || !used_keys_are_known(x))
+    if (e->status != PARSE_DONE || e->command == NULL || !x->session->authenticated ||
+        !used_keys_are_known(x))
         return declare_any(x, e);
     if (used_keys_are_queued(x, e->command)) {
         if (x->session->transaction->len == 0)

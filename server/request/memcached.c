@@ -43,6 +43,7 @@ bool memcached_admit(struct exec *x, const struct entry *e)
         return false;
     }
     memcache_log_in_trusted(x);
+    x->db = server_db(x->server, x->session->db); /* that of the new user */
     return true;
 }
 

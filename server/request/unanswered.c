@@ -19,13 +19,13 @@ struct walk {
     bool has_ended;
 };
 
-static bool is_permitted(struct exec *x, const struct entry *e)
+static bool is_permitted(struct exec *x, int db, const struct entry *e)
 {
     const struct session *s = x->session;
 
     if (s->dialect == DIALECT_MEMCACHE ? memcached_is_stranger(x) : !s->authenticated)
         return false;
-    return !(s->modes & SESSION_LIMITED) || permit_quietly(x, e->command, &e->request);
+    return !(s->modes & SESSION_LIMITED) || permit_quietly_in(x, db, e->command, &e->request);
 }
 
 static void visit(struct walk *walk, const struct entry *e)
@@ -34,7 +34,7 @@ static void visit(struct walk *walk, const struct entry *e)
     uint64_t db;
 
     if (e->status != PARSE_DONE || c == NULL || !command_arity_ok(c->arity, e->request.argc) ||
-        !is_permitted(walk->x, e))
+        !is_permitted(walk->x, walk->db, e))
         return;
     if (c->handler == cmd_select) {
         walk->has_ended = walk->in_multi || !slice_to_u64(e->request.argv[1], &db) ||

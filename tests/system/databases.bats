@@ -148,3 +148,88 @@ read_keys() { seq -f "GETRANGE $2%.0f 0 0" "$3" | cli -n "$1" --pipe | grep 'err
     is OK only_at 1 CONFIG SET db-reserved-memory ''
     status_has "db-keep-memory differs between"
 }
+
+# ---- rights ----
+
+as_shop() { cli --user shop --pass secret --no-auth-warning "$@"; }
+# log_in NAME: prints the lines with which a memcached client logs in with the password "secret".
+log_in() { printf '%s\n' "set any 0 0 $((${#1} + 7))" "$1 secret"; }
+
+@test "a user with db= reaches no other database" {
+    local denied='NOPERM No permissions to access database'
+
+    start_node
+    is OK cli SET other value
+    is OK cli ACL SETUSER shop on '>secret' allkeys +@all db=3 db=1,2
+    cli ACL LIST | grep ' resetchannels db=1,2 +@all$'
+    cli ACL GETUSER shop | grep -x db=1,2
+    is PONG as_shop PING
+    is OK as_shop -n 1 SET own value
+    is 1 as_shop -n 1 COPY own own DB 2
+    is OK as_shop SWAPDB 1 2
+    for request in 'GET other' 'MGET a b' 'SCAN 0' 'KEYS *' RANDOMKEY DBSIZE FLUSHDB 'INVALIDATE PREFIX o' 'MOVE other 1' \
+        'COPY other own DB 1' 'SELECT 0' 'SELECT 3' 'SWAPDB 0 1' 'SWAPDB 1 0'; do
+        as_shop <<<"$request" | grep -x "$denied"
+    done
+    for request in FLUSHALL 'MOVE own 0' 'COPY own other DB 0 REPLACE'; do
+        as_shop -n 1 <<<"$request" | grep -x "$denied"
+    done
+    cli ACL LOG 1 | tr '\n' ' ' | grep 'reason database context toplevel object 0 '
+    as_shop -n 1 EVAL "redis.call('SELECT', 0) return redis.call('GET', 'other')" 0 | grep 'access database'
+    as_shop EVAL "return redis.call('GET', 'other')" 0 | grep 'access database'
+    printf '%s\n' MULTI 'SELECT 1' 'GET own' EXEC | as_shop | grep -x value
+    printf '%s\n' MULTI 'SELECT 0' 'GET other' EXEC | as_shop -n 1 | grep EXECABORT
+    is value cli GET other
+
+    for rule in db= "db=1," db=a db=-1 db=256; do
+        cli ACL SETUSER shop "$rule" | grep "^ERR Error in ACL SETUSER modifier '$rule'"
+    done
+    is OK cli ACL SETUSER shop resetdbs '(db=0 allkeys +get)'
+    is value as_shop GET other
+    as_shop SET other new | grep -x "$denied"
+    is OK cli ACL SETUSER shop alldbs
+    is OK as_shop FLUSHALL
+}
+
+@test "a backup needs the right to all databases" {
+    start_node --keep 'db:1 db:2'
+    is OK cli ACL SETUSER shop on '>secret' allkeys +@all db=1
+    as_shop -n 1 CORRAL BACKUP BEGIN | grep '^NOPERM .* in all databases'
+}
+
+@test "memcached users have their own databases in a cluster" {
+    local keys=(key{1..20}) lines=()
+
+    start_cluster 3 --threads 2
+    is OK cli CONFIG SET requirepass secret
+    export REDISCLI_AUTH=secret
+    is OK cli ACL SETUSER blog on '>secret' allkeys +@all db=3
+    is OK cli MSET "${keys[@]}"
+    mapfile -t lines < <(log_in blog && printf 'set %s 0 0 4\nblog\n' "${keys[@]}")
+    is 21 grep -c STORED <(memcache "${lines[@]}")
+    is 20 cli -n 3 DBSIZE
+    is 20 grep -cx blog <(mc_at 1 "${lines[@]:0:2}" "get ${keys[*]}")
+    is 20 grep -cx blog <(mc_at 1 "${lines[@]:0:2}" "${keys[@]/#/get }")
+    is key2 cli GET key1
+
+    memcache "${lines[@]:0:2}" 'flush_all 10' | grep 'CLIENT_ERROR flush_all with a delay'
+    is 20 cli -n 3 DBSIZE
+    is $'STORED\nOK' memcache "${lines[@]:0:2}" flush_all
+    is 0 cli -n 3 DBSIZE
+    is 10 cli DBSIZE
+}
+
+@test "a trusted memcached client gets its database with its first request, and is disconnected if that changes" {
+    local fd
+
+    start_node --requirepass secret --memcache-trusted-networks 127.0.0.1 --memcache-trusted-user blog
+    export REDISCLI_AUTH=secret
+    is OK cli ACL SETUSER blog on allkeys +@all db=3
+    exec {fd}<>"/dev/tcp/127.0.0.1/$MC_PORT"
+    printf 'set page 0 0 4\r\nblog\r\n' >&"$fd"
+    is STORED lines "$fd" 1
+    is blog cli -n 3 GET page
+    is OK cli ACL SETUSER blog db=4
+    is "" timeout 60 cat <&"$fd"
+    is END memcache 'get page'
+}

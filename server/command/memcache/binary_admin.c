@@ -44,7 +44,7 @@ void bin_flush(struct exec *x, struct request *rq, const struct binary_header *h
     uint32_t delay = h->extras_len > 0 ? binary_u32(binary_extras(rq)) : 0;
 
     counter_add(x->counters, mc_cmd_flush, 1);
-    if (!option_live(x->options, memcache_flush_enabled)) {
+    if (!option_live(x->options, memcache_flush_enabled) || (delay > 0 && x->session->db != 0)) {
         binary_reply_error(x, h, BINARY_AUTH_FAILURE);
         return;
     }

@@ -361,8 +361,14 @@ void mc_flush_all(struct exec *x, struct request *rq)
         reply_line(x, "CLIENT_ERROR flush_all not allowed");
         return;
     }
-    if (words > 1 && !memcache_i64(rq->argv[1], &delay)) {
+    if (words > 1 && x->asked != NULL && x->session->db != 0) {
+        delay = !slice_is(rq->argv[1], FLUSH_OWN_NOW);
+    } else if (words > 1 && !memcache_i64(rq->argv[1], &delay)) {
         reply_line(x, "CLIENT_ERROR invalid exptime argument");
+        return;
+    }
+    if (delay != 0 && x->session->db != 0) {
+        reply_line(x, "CLIENT_ERROR flush_all with a delay works only in database 0");
         return;
     }
     /* In both cases, this replaces a flush that was planned for later. */

@@ -70,6 +70,10 @@ static void reply_selector(struct exec *x, const struct selector *s)
     reply_printed(x, s, selector_print_keys);
     reply_text(x, "channels");
     reply_printed(x, s, selector_print_channels);
+    if (s->all_databases) /* the reply is that of Redis */
+        return;
+    reply_text(x, "databases");
+    reply_printed(x, s, selector_print_databases);
 }
 
 static void reply_flags(struct exec *x, const struct rights *r)
@@ -92,7 +96,7 @@ static void acl_getuser(struct exec *x, struct request *rq)
         reply_null(x);
         return;
     }
-    reply_map(x, 6);
+    reply_map(x, 6u + !r->selectors[0].all_databases);
     reply_flags(x, r);
     reply_text(x, "passwords");
     reply_array(x, r->passwords_len);
@@ -102,7 +106,7 @@ static void acl_getuser(struct exec *x, struct request *rq)
     reply_text(x, "selectors");
     reply_array(x, r->selectors_len - 1);
     for (unsigned i = 1; i < r->selectors_len; i++) {
-        reply_map(x, 3);
+        reply_map(x, 3u + !r->selectors[i].all_databases);
         reply_selector(x, &r->selectors[i]);
     }
 }
@@ -141,7 +145,7 @@ static void acl_dryrun(struct exec *x, struct request *rq)
         reply_error(x, "ERR Command '%.*s' not found", EXEC_QUOTED(rq->argv[3]));
     else if (!command_arity_ok(command->arity, asked.argc))
         reply_error(x, "ERR wrong number of arguments for '%s' command", command->name);
-    else if (permit_dry(user->name, user->rights, command, &asked, why))
+    else if (permit_dry(user->name, user->rights, x->session->db, command, &asked, why))
         reply_ok(x);
     else
         reply_text(x, why);
@@ -250,9 +254,8 @@ static void begin_log(void *arg, uint64_t count)
 
 static void reply_denial(void *arg, const struct denial *d)
 {
-    static const char *const reasons[] = {"command", "key", "channel", "auth"}, *const contexts[] = {
-                                                                                    "toplevel", "multi",
-                                                                                    "lua"};
+    static const char *const reasons[] = {"command", "key", "channel", "auth", "database"};
+    static const char *const contexts[] = {"toplevel", "multi", "lua"};
     struct exec *x = arg;
 
     reply_map(x, 10);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "server/base/check.h"
+#include "server/command/handlers.h"
 #include "server/command/memcache/lines.h"
 #include "server/command/operator/describe_commands.h"
 #include "server/command/operator/key_specs.h"
@@ -27,6 +28,7 @@ static struct {
     struct places *places;     /* for each row; NULL: the tables do not exist yet */
     int *numbers;              /* for each command: the number of its row */
     struct usual_needs *usual; /* for each command */
+    uint32_t data_categories;  /* their commands use the selected database, even without a key */
     struct catalogue catalogue;
 } tables;
 
@@ -189,7 +191,7 @@ static struct usual_needs find_usual(const struct command *c, int row)
     struct usual_needs usual = {row, c->flags & CMD_WRITE ? KEY_READ | KEY_WRITE : KEY_READ};
 
     /* SORT may read keys that are not among its arguments. */
-    if (c->family != NULL || c->row_with != NULL || c->asks == ASK_ALL_AGREED ||
+    if (c->family != NULL || c->row_with != NULL || c->database_with != NULL || c->asks == ASK_ALL_AGREED ||
         strncmp(c->name, "sort", 4) == 0)
         usual.row = -1;
     for (unsigned i = 0; i < places->len; i++)
@@ -207,6 +209,8 @@ const struct catalogue *needs_catalogue(void)
     if (tables.places == NULL || tables.numbers == NULL || tables.usual == NULL)
         return NULL;
     tables.catalogue.rows = tables.rows;
+    tables.data_categories =
+        category_bit(slice_of("keyspace")) | category_bit(slice_of("read")) | category_bit(slice_of("write"));
     for (size_t i = 0; i < command_count(); i++) {
         tables.numbers[i] = (int)tables.catalogue.len;
         add_command(command_at(i));
@@ -402,9 +406,36 @@ static bool add_groups(struct needs *n, const struct request *rq)
     return true;
 }
 
-bool needs_find(struct needs *n, const struct command *c, const struct request *rq)
+/* ---- finding databases ---- */
+
+/* If the word names no database, the handler refuses the request. */
+static void add_named_database(struct request_rights *r, const struct request *rq, uint32_t at)
+{
+    int64_t db;
+
+    if (at > 0 && at < rq->argc && slice_to_i64(rq->argv[at], &db) && db >= 0 && db < SELECTOR_DATABASES)
+        r->databases[r->databases_len++] = (uint8_t)db;
+}
+
+/* A new connection is in database 0, so a user may send requests that use no data in any database. */
+static void add_databases(struct request_rights *r, int db, int row, const struct command *c,
+                          const struct request *rq)
+{
+    if (c->handler == cmd_flushall) {
+        r->uses_all_databases = true;
+    } else if (c->handler == cmd_select || c->handler == cmd_swapdb) {
+        add_named_database(r, rq, 1);
+        add_named_database(r, rq, 2);
+    } else if (r->keys_len > 0 || (row >= 0 && (tables.rows[row].categories & tables.data_categories))) {
+        r->databases[r->databases_len++] = (uint8_t)db;
+        add_named_database(r, rq, c->database_with != NULL ? c->database_with(rq) : 0);
+    }
+}
+
+bool needs_find(struct needs *n, int db, const struct command *c, const struct request *rq)
 {
     int row = find_row(c, rq);
+    bool ok;
 
     n->words = NULL; /* do not clear `few` and `decoded`, because they are large */
     n->rights = (struct request_rights){.command = c->flags & CMD_NO_AUTH ? -1 : row, .name = c->name};
@@ -414,9 +445,12 @@ bool needs_find(struct needs *n, const struct command *c, const struct request *
         n->rights.first_word = rq->argv[1];
     if (c->asks == ASK_ALL_AGREED) {
         n->rights.also = tables.numbers[command_number(command_find(slice_of("invalidate")))];
-        return add_groups(n, rq);
+        ok = add_groups(n, rq);
+    } else {
+        ok = c->flags & CMD_PUBSUB ? add_channels(n, c, rq) : add_keys(n, c, rq, row);
     }
-    return c->flags & CMD_PUBSUB ? add_channels(n, c, rq) : add_keys(n, c, rq, row);
+    add_databases(&n->rights, db, row, c, rq);
+    return ok;
 }
 
 void needs_free(struct needs *n)

@@ -1,4 +1,5 @@
-/* needs.h - finds out which rights a request needs: for its command, its keys and its channels.
+/* needs.h - finds out which rights a request needs: for its command, its databases, its keys and its
+ * channels.
  *
  * The names of commands for ACL rules, and the places of their keys, come from COMMAND INFO
  * (describe_commands.h). A memcached command needs the same rights as the redis command that does the same.
@@ -28,8 +29,8 @@ struct needs {
     uint8_t decoded[COMMAND_KEY_ROOM]; /* a key that the client has sent in base64 */
 };
 /* `needs` contains pointers to the arguments of the request, so the request must stay valid until
- * needs_free(). Returns false if there is no memory. */
-bool needs_find(struct needs *needs, const struct command *command, const struct request *rq);
+ * needs_free(). `db` is the selected database. Returns false if there is no memory. */
+bool needs_find(struct needs *needs, int db, const struct command *command, const struct request *rq);
 void needs_free(struct needs *needs);
 /* Returns the command's name as in redis, for example "config|set". */
 const char *needs_name(const struct needs *needs);

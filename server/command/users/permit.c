@@ -14,7 +14,8 @@
 /* The result of a check. */
 struct finding {
     enum access access;
-    struct slice object; /* the command, key or channel that was refused */
+    struct slice object; /* the command, database, key or channel that was refused */
+    uint8_t number[20];  /* of the database, as text */
     struct needs needs;  /* also contains the key if the client has sent it in base64 */
     const char *pattern; /* "BY" or "GET" if this option lets SORT read any key; otherwise NULL */
 };
@@ -56,7 +57,23 @@ static struct slice word_of(const struct needs *needs, uint32_t word)
     return (struct slice){0};
 }
 
-static void look(const struct rights *rights, const struct command *c, const struct request *rq,
+/* Names the database that was refused. For FLUSHALL, the name of the command stays. */
+static void name_database(const struct rights *rights, struct finding *f)
+{
+    const struct request_rights *r = &f->needs.rights;
+    struct request_rights first = {.command = r->command,
+                                   .name = r->name,
+                                   .first_word = r->first_word,
+                                   .databases_len = 1,
+                                   .databases = {r->databases[0]}};
+    uint32_t word;
+    bool is_second = r->databases_len > 1 && rights_check(rights, &first, &word) == ACCESS_GIVEN;
+
+    if (r->databases_len > 0)
+        f->object = (struct slice){f->number, u64_to_text(f->number, r->databases[is_second])};
+}
+
+static void look(const struct rights *rights, int db, const struct command *c, const struct request *rq,
                  struct finding *f)
 {
     uint32_t word = 0;
@@ -64,12 +81,15 @@ static void look(const struct rights *rights, const struct command *c, const str
     f->access = ACCESS_NO_COMMAND;
     f->pattern = NULL;
     f->object = slice_of(c->name);
-    if (!needs_find(&f->needs, c, rq) || rights == NULL) { /* there is no memory, or the user was removed */
+    if (!needs_find(&f->needs, db, c, rq) ||
+        rights == NULL) { /* there is no memory, or the user was removed */
         needs_free(&f->needs);
         return;
     }
     f->access = rights_check(rights, &f->needs.rights, &word);
     f->object = word > 0 ? word_of(&f->needs, word) : slice_of(needs_name(&f->needs));
+    if (f->access == ACCESS_NO_DATABASE)
+        name_database(rights, f);
     if (f->access == ACCESS_GIVEN && (f->pattern = sort_pattern(c, rq)) != NULL &&
         rights_check_reads_all(rights, &f->needs.rights))
         f->pattern = NULL;
@@ -93,6 +113,11 @@ static void describe_refusal(const struct finding *f, const char *user, bool ver
     else if (f->access == ACCESS_NO_COMMAND)
         snprintf(why, PERMIT_TEXT_MAX, "User %s has no permissions to run the '%.*s' command", user,
                  EXEC_QUOTED(f->object));
+    else if (f->access == ACCESS_NO_DATABASE && verbose)
+        snprintf(why, PERMIT_TEXT_MAX, "User %s has no permissions to access database %.*s", user,
+                 EXEC_QUOTED(f->object));
+    else if (f->access == ACCESS_NO_DATABASE)
+        snprintf(why, PERMIT_TEXT_MAX, "No permissions to access database");
     else if (verbose)
         snprintf(why, PERMIT_TEXT_MAX, "User %s has no permissions to access the '%.*s' %s", user,
                  EXEC_QUOTED(f->object), what);
@@ -104,6 +129,7 @@ static void note(struct exec *x, const struct finding *f)
 {
     static const enum denial_reason reasons[] = {[ACCESS_GIVEN] = DENIED_KEY,
                                                  [ACCESS_NO_COMMAND] = DENIED_COMMAND,
+                                                 [ACCESS_NO_DATABASE] = DENIED_DATABASE,
                                                  [ACCESS_NO_KEY] = DENIED_KEY,
                                                  [ACCESS_NO_CHANNEL] = DENIED_CHANNEL};
 
@@ -135,6 +161,12 @@ static const struct rights *rights_of(const struct exec *x)
     return x->session->user->rights;
 }
 
+/* A queued SELECT concerns the requests that are queued behind it. */
+static int database_of_next(const struct session *s)
+{
+    return s->modes & SESSION_MULTI ? s->transaction->db : s->db;
+}
+
 bool permit_at_once(const struct exec *x, const struct command *command, const struct request *rq)
 {
     const struct rights *rights = rights_of(x);
@@ -142,7 +174,8 @@ bool permit_at_once(const struct exec *x, const struct command *command, const s
 
     for (unsigned i = 0; needs.row >= 0 && rights != NULL && i < rights->selectors_len; i++) {
         if (selector_allows_key_command(&rights->selectors[i], (unsigned)needs.row,
-                                        rq->argv[command->first_key], needs.use))
+                                        (uint8_t)database_of_next(x->session), rq->argv[command->first_key],
+                                        needs.use))
             return true;
     }
     return false;
@@ -152,7 +185,7 @@ bool permit(struct exec *x, const struct command *command, const struct request 
 {
     struct finding f;
 
-    look(rights_of(x), command, rq, &f);
+    look(rights_of(x), database_of_next(x->session), command, rq, &f);
     if (is_good(&f))
         return true;
     note(x, &f);
@@ -162,9 +195,14 @@ bool permit(struct exec *x, const struct command *command, const struct request 
 
 bool permit_quietly(const struct exec *x, const struct command *command, const struct request *rq)
 {
+    return permit_quietly_in(x, database_of_next(x->session), command, rq);
+}
+
+bool permit_quietly_in(const struct exec *x, int db, const struct command *command, const struct request *rq)
+{
     struct finding f;
 
-    look(rights_of(x), command, rq, &f);
+    look(rights_of(x), db, command, rq, &f);
     return is_good(&f);
 }
 
@@ -173,10 +211,11 @@ bool permit_reads_prefix(const struct exec *x, const struct request *rq, struct 
     const struct request_word keys = {.word = 1, .name = prefix, .use = KEY_READ, .is_prefix = true};
     struct needs needs;
     uint32_t word;
-    bool may = needs_find(&needs, command_find(rq->argv[0]), rq) && rights_of(x) != NULL;
+    bool may = needs_find(&needs, 0, command_find(rq->argv[0]), rq) && rights_of(x) != NULL;
 
     needs.rights.keys = &keys;
     needs.rights.keys_len = 1;
+    needs.rights.uses_all_databases = true;
     may = may && rights_check(rights_of(x), &needs.rights, &word) == ACCESS_GIVEN;
     needs_free(&needs);
     return may;
@@ -190,7 +229,7 @@ bool permit_queue(struct exec *x)
     for (const struct queued *q = t != NULL ? t->first : NULL; q != NULL; q = q->next) {
         struct finding f;
 
-        look(rights_of(x), q->command, &q->request, &f);
+        look(rights_of(x), q->db, q->command, &q->request, &f);
         if (is_good(&f))
             continue;
         note(x, &f);
@@ -208,7 +247,7 @@ bool permit_script(struct exec *x, const struct command *command, const struct r
     struct finding f;
     bool scripted = x->scripted;
 
-    look(rights_of(x), command, rq, &f);
+    look(rights_of(x), x->session->db, command, rq, &f);
     if (is_good(&f))
         return true;
     x->scripted = true;
@@ -218,12 +257,12 @@ bool permit_script(struct exec *x, const struct command *command, const struct r
     return false;
 }
 
-bool permit_dry(const char *user, const struct rights *rights, const struct command *command,
+bool permit_dry(const char *user, const struct rights *rights, int db, const struct command *command,
                 const struct request *rq, char why[PERMIT_TEXT_MAX])
 {
     struct finding f;
 
-    look(rights, command, rq, &f);
+    look(rights, db, command, rq, &f);
     if (f.access == ACCESS_GIVEN)
         return true;
     describe_refusal(&f, user, true, why);

@@ -17,11 +17,14 @@ bool permit(struct exec *x, const struct command *command, const struct request 
 bool permit_at_once(const struct exec *x, const struct command *command, const struct request *rq);
 /* Like permit(), but sends and notes nothing. */
 bool permit_quietly(const struct exec *x, const struct command *command, const struct request *rq);
+/* The same for a request that is going to run in database `db`. */
+bool permit_quietly_in(const struct exec *x, int db, const struct command *command, const struct request *rq);
 /* For EXEC: checks the queued requests again, because the user's rights may have changed. Returns false if
  * one is refused. Then the transaction has ended, and the error was sent. */
 bool permit_queue(struct exec *x);
 
-/* Returns true if the user may read, with this request, all keys that begin with `prefix`. Sends no reply. */
+/* Returns true if the user may read, with this request, all keys of all databases that begin with `prefix`.
+ * Sends no reply. */
 bool permit_reads_prefix(const struct exec *x, const struct request *rq, struct slice prefix);
 
 enum { PERMIT_TEXT_MAX = 320 };
@@ -29,7 +32,7 @@ enum { PERMIT_TEXT_MAX = 320 };
  * reason. With `verbose`, it also names the key or channel. */
 bool permit_script(struct exec *x, const struct command *command, const struct request *rq,
                    char why[PERMIT_TEXT_MAX]);
-bool permit_dry(const char *user, const struct rights *rights, const struct command *command,
+bool permit_dry(const char *user, const struct rights *rights, int db, const struct command *command,
                 const struct request *rq, char why[PERMIT_TEXT_MAX]);
 
 #endif

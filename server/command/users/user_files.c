@@ -71,12 +71,15 @@ static bool may_hear(void *arg, enum pubsub_kind kind, struct slice name)
     return rights_have_channel(arg, &channel);
 }
 
-static bool may_stay(const struct session *s)
+static bool may_stay(const struct server *server, const struct session *s)
 {
     if (s->user == NULL || (s->close_after_reply && s->user->gone)) /* it has deleted its own user */
         return true;
     if (s->user->gone ||
         (s->authenticated && s->early_login != 0 && s->early_login != s->user->late_revocations + 1))
+        return false;
+    if (s->dialect == DIALECT_MEMCACHE && s->authenticated &&
+        s->db != user_memcache_database(server, s->user))
         return false;
     return !(s->modes & SESSION_LIMITED) || s->push == NULL ||
            pubsub_all_are(s->push, may_hear, s->user->rights);
@@ -92,7 +95,7 @@ void users_look_at_sessions(struct worker *w)
         struct session *s = &c->session;
 
         session_look_at_user(s);
-        if (!may_stay(s))
+        if (!may_stay(w->server, s))
             atomic_store_explicit(&s->killed, true, memory_order_relaxed);
         else if ((s->modes & SESSION_LIMITED) &&
                  (session_waits_openly(s) || (s->parked == PARK_CALL && (s->modes & SESSION_MULTI))))

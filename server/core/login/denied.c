@@ -8,6 +8,7 @@ static void count(struct exec *x, enum denial_reason reason)
 {
     switch (reason) {
     case DENIED_COMMAND: counter_add(x->counters, acl_access_denied_cmd, 1); return;
+    case DENIED_DATABASE:
     case DENIED_KEY: counter_add(x->counters, acl_access_denied_key, 1); return;
     case DENIED_CHANNEL: counter_add(x->counters, acl_access_denied_channel, 1); return;
     case DENIED_AUTH: counter_add(x->counters, auth_failures, 1); return;

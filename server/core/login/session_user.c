@@ -9,6 +9,13 @@ static void note_login(const struct server *server, struct session *s)
     s->early_login = is_behind && s->user != NULL ? s->user->late_revocations + 1 : 0;
 }
 
+int user_memcache_database(const struct server *server, const struct user *user)
+{
+    int db = user != NULL && user->rights != NULL ? rights_first_database(user->rights) : 0;
+
+    return db < server->options.databases ? db : 0; /* the user has no right to database 0 then */
+}
+
 void session_set_user(struct server *server, struct session *s, struct user *user)
 {
     struct user *before = s->user;
@@ -17,6 +24,8 @@ void session_set_user(struct server *server, struct session *s, struct user *use
         user_pin(user);
     clients_lock_session(server->registry, s);
     s->user = user;
+    if (s->dialect == DIALECT_MEMCACHE)
+        s->db = user_memcache_database(server, user);
     clients_unlock_session(server->registry, s);
     user_unpin(&before);
     note_login(server, s);
@@ -37,6 +46,8 @@ void session_greet(struct server *server, struct session *s)
 {
     s->user = user_pin(server->default_user);
     note_login(server, s);
+    if (s->dialect == DIALECT_MEMCACHE)
+        s->db = atomic_load_explicit(&server->default_memcache_db, memory_order_relaxed);
     if (atomic_load_explicit(&server->default_limited, memory_order_relaxed))
         s->modes |= SESSION_LIMITED;
 }
@@ -59,6 +70,8 @@ void users_changed(struct server *server)
 
     atomic_store_explicit(&server->default_open, rights->on && rights->no_password, memory_order_relaxed);
     atomic_store_explicit(&server->default_limited, !rights->everything, memory_order_relaxed);
+    atomic_store_explicit(&server->default_memcache_db, user_memcache_database(server, server->default_user),
+                          memory_order_relaxed);
     if (server->workers_len == 0) /* the node is starting, and there are no sessions */
         return;
     atomic_fetch_add_explicit(&server->users_version, 1, memory_order_relaxed);

@@ -14,6 +14,9 @@
 #include "server/access/users.h"
 #include "server/core/state.h"
 
+/* memcached clients cannot select a database, so they get the lowest one that their user may use. `user` may
+ * be NULL. */
+int user_memcache_database(const struct server *server, const struct user *user);
 /* `user` may be NULL: then the session may do everything. */
 void session_set_user(struct server *server, struct session *s, struct user *user);
 /* Logs a client in without a password, because it has proved its name in another way. Does nothing if there

@@ -626,7 +626,7 @@ static int redis_acl_check_cmd(lua_State *lua)
     if ((command = command_find(rq.argv[0])) == NULL)
         return raise(lua, "ERR Invalid command passed to redis.acl_check_cmd()");
     lua_pushboolean(lua, !(s->modes & SESSION_LIMITED) ||
-                             permit_dry(session_user_name(s), s->user->rights, command, &rq, why));
+                             permit_dry(session_user_name(s), s->user->rights, s->db, command, &rq, why));
     return 1;
 }
 

@@ -7,6 +7,7 @@
 #include "protocol/memcache_text.h"
 #include "protocol/resp.h"
 #include "server/base/check.h"
+#include "server/command/databases.h"
 #include "server/core/batch.h"
 #include "server/core/hooks.h"
 #include "server/core/state.h"
@@ -406,6 +407,10 @@ static bool flush_ready(struct exec *x, const struct request *rq)
         line[words.argc++] = (struct slice){delay, u64_to_text(delay, delay_of(rq))};
     else if (!x->session->binary && rq->argc > 1 && !slice_equals(rq->argv[1], slice_of("noreply")))
         line[words.argc++] = rq->argv[1];
+    if (x->session->db != 0) {
+        line[1] = slice_of(words.argc == 1 || slice_is(line[1], "0") ? FLUSH_OWN_NOW : FLUSH_OWN_LATER);
+        words.argc = 2;
+    }
     if (!gathered(x, &words, true))
         return false;
     gather_use(x, gather_of(x));
