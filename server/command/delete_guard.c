@@ -8,7 +8,7 @@
 static bool is_newer_lock(struct exec *x, struct store_edit *e, const struct delete_guard *guard)
 {
     return is_before(guard->locks_after, store_edit_created(e)) &&
-           !(protect_on(x) && protect_has_rule(x, key_slice(&e->key)));
+           !(protect_on(x) && protect_key_has_rule(x, &e->key));
 }
 
 static bool outlasts_hint(const struct exec *x, const struct store_edit *e, const struct delete_guard *guard)

@@ -69,7 +69,7 @@ static inline bool reads_hide_place(struct exec *x, const struct key *key, uint8
     if ((state & (ITEM_PENDING | ITEM_NEGATIVE)) == 0)
         return false;
     if ((x->park_on_origin_miss || x->origin_findings != NULL) && (state & ITEM_PENDING) != 0 &&
-        origins_has(x, name))
+        origins_has(x, x->db, name))
         return true;
     return protect_on(x) && protect_has_rule(x, name);
 }

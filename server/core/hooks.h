@@ -136,7 +136,8 @@ struct hooks {
     void (*request_waits)(struct conn *request, uint32_t ms);
 
     /* ---- herd/ ---- */
-    bool (*has_origin)(struct exec *x, struct slice name); /* only called while SERVER_ORIGINS is set */
+    bool (*has_origin)(struct exec *x, uint8_t db,
+                       struct slice name); /* only called while SERVER_ORIGINS is set */
 
     /* ---- core/changes.c: waiting requests and keyspace events ---- */
     void (*key_changed)(struct server *server, uint8_t db, struct slice name, bool written);

@@ -455,6 +455,15 @@ static inline bool server_db_is_hidden(const struct server *server, unsigned db)
     return db >= (unsigned)server->options.databases;
 }
 
+/* Returns `db`, or the client's database if the request only runs in DATABASE_OF_NOTHING to produce a miss.
+ */
+static inline uint8_t exec_meant_db(const struct exec *x, uint8_t db)
+{
+    return db == DATABASE_OF_NOTHING && server_db_is_hidden(x->server, db)
+               ? server_db(x->server, x->session->db)
+               : db;
+}
+
 /* Returns true if this node only answers the last requests. Other nodes have its keys, and it may not know
  * which. So it must not report a key of another node as missing. */
 static inline bool server_stops(const struct server *server)

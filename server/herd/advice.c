@@ -96,7 +96,8 @@ static struct advice_kind *row_for(struct advice *a, const char *glob, enum advi
 
 void advice_note(struct advice *a, struct slice key, struct advice_cause cause)
 {
-    const struct herd_rule *rule = a->server != NULL ? known_rule(a->server, key) : NULL;
+    const struct herd_rules *rules = a->server != NULL ? herd_rules_now(a->server) : NULL;
+    const struct herd_rule *rule = rules != NULL ? rules_find(rules, RULES_ANY_DB, key) : NULL;
     bool has_rule = rule != NULL;
     uint8_t hash_len = hash_length(key);
     char glob[ADVICE_GLOB_MAX] = {0};
@@ -214,7 +215,7 @@ static const struct herd_rule *rule_of(const struct herd_rules *rules, const str
     uint8_t zeros[UINT8_MAX];
 
     memset(zeros, '0', kind->hash_len);
-    return rules_find(rules,
+    return rules_find(rules, RULES_ANY_DB,
                       kind->hash_len > 0 ? (struct slice){zeros, kind->hash_len} : slice_of(kind->glob));
 }
 

@@ -70,7 +70,7 @@ uint32_t herd_lease_ms(struct exec *x, struct slice name)
 
 void herd_note_granted(struct exec *x, struct slice name)
 {
-    HERD_COUNT(x, herd_fetches, herd_tally(x->server, name), fetches);
+    HERD_COUNT(x, herd_fetches, herd_tally(x->server, exec_meant_db(x, x->db), name), fetches);
     x->session->waiter.granted = x->session->waiter.ticket != 0;
 }
 
@@ -80,7 +80,7 @@ static uint32_t length_of(const struct exec *x, const struct store_edit *edit, u
 
     if (asked_ms > 0)
         return asked_ms;
-    rule = known_rule(x->server, herd_name(edit));
+    rule = known_rule(x->server, edit->key.db, herd_name(edit));
     return rule != NULL && rule->lease_ms > 0 ? rule->lease_ms
                                               : (uint32_t)option_live(x->options, lease_max_ms);
 }
@@ -136,7 +136,7 @@ static bool begin_grant(struct exec *x, struct store_edit *edit, struct lessee *
     if (!places_take(x, edit, usual_ms))
         return false;
     if (edit->lapsed || edit->herd.token != 0)
-        HERD_COUNT(x, herd_leases_expired, herd_tally(x->server, herd_name(edit)), expired);
+        HERD_COUNT(x, herd_leases_expired, herd_tally(x->server, edit->key.db, herd_name(edit)), expired);
     *lessee = (struct lessee){.key = edit->key.hash,
                               .db = edit->key.db,
                               .owner = places_owner(x),
@@ -249,12 +249,12 @@ void herd_note_filled(struct exec *x, struct slice name, uint32_t took_ms)
 
 void herd_note_late(struct exec *x, struct slice name)
 {
-    HERD_COUNT(x, herd_late_fills, herd_tally(x->server, name), late);
+    HERD_COUNT(x, herd_late_fills, herd_tally(x->server, exec_meant_db(x, x->db), name), late);
 }
 
 void herd_note_stale_served(struct exec *x, struct slice name)
 {
-    struct tally *t = herd_tally(x->server, name);
+    struct tally *t = herd_tally(x->server, exec_meant_db(x, x->db), name);
 
     HERD_COUNT(x, herd_stale_served, t, stale);
     HERD_COUNT(x, herd_fetches_avoided, t, avoided);
@@ -286,7 +286,7 @@ static void left(struct server *server, struct waiter *w)
 static void count_joined(struct exec *x, struct waiter *w, const struct store_edit *edit)
 {
     changes_want_here(x->server, CHANGES_HERD, edit);
-    if ((w->tally = herd_tally(x->server, herd_name(edit))) != NULL)
+    if ((w->tally = herd_tally(x->server, edit->key.db, herd_name(edit))) != NULL)
         tally_add(&w->tally->parked_now, 1);
     if ((w->pool = max_wait_pool(x)) != NULL)
         atomic_fetch_add_explicit(w->pool, 1, memory_order_relaxed);
@@ -367,7 +367,7 @@ bool herd_wait(struct exec *x, const struct store_edit *edit, uint32_t wait_ms, 
 
 bool herd_wait_held(struct exec *x, const struct store_edit *edit, uint32_t wait_ms)
 {
-    struct limit *places = places_limit(x->server, herd_name(edit));
+    struct limit *places = places_limit(x->server, edit->key.db, herd_name(edit));
 
     if (places == NULL || herd_is_leased(x, edit) || protect_is_loaded(x, &edit->key))
         return herd_wait(x, edit, wait_ms, NULL, after(x->steady, herd_left(x, edit)), false);

@@ -84,7 +84,7 @@ static inline void herd_answered(struct exec *x)
         herd_answered_slow(x);
 }
 /* Returns the statistics of the key's rule, or NULL. Their memory exists as long as the server. */
-struct tally *herd_tally(struct server *server, struct slice name);
+struct tally *herd_tally(struct server *server, uint8_t db, struct slice name);
 /* Counts a reader that has disconnected while it waited. `tally` is NULL if its key has no rule. */
 void herd_note_disconnected(struct server *server, const struct session *session, struct tally *tally);
 /* For a read that waits at another node. Returns when this node ends the wait, because such clients keep

@@ -6,6 +6,7 @@
 
 #include "server/base/glob.h"
 #include "server/herd/limit.h"
+#include "server/options/keep_words.h"
 #include "server/store/store.h"
 
 __attribute__((format(printf, 3, 4))) static bool refuse(char *why, unsigned number, const char *format, ...)
@@ -89,6 +90,51 @@ static bool set(struct herd_rule *rule, struct slice name, struct slice value, u
     return set_field(rule, s, value, number, why);
 }
 
+/* Returns true if `word` names a database, and a pattern follows. Otherwise, it is a pattern itself. */
+static bool is_database(struct slice word, const char *rest, unsigned *db)
+{
+    struct slice next = list_word(&rest);
+    size_t len;
+
+    return word.len > 0 && keep_word_read(word, db, &len) == KEEP_DATABASE && next.len > 0 &&
+           find_setting(next) == NULL;
+}
+
+struct slice rules_cut_name(const char **text)
+{
+    struct slice name = list_word(text);
+    unsigned db;
+
+    if (is_database(name, *text, &db)) {
+        (void)list_word(text);
+        name.len = (size_t)((const uint8_t *)*text - name.data);
+    }
+    return name;
+}
+
+const char *rules_split_name(const char *name, int *db)
+{
+    const char *rest = name;
+    struct slice first = list_word(&rest);
+    unsigned number;
+    bool has_db = is_database(first, rest, &number);
+
+    *db = has_db ? (int)number : RULES_ANY_DB;
+    return has_db ? (const char *)list_word(&rest).data : name;
+}
+
+static void set_name(struct herd_rule *rule, struct slice name)
+{
+    char written[TALLY_GLOB_MAX] = {0};
+    const char *keys;
+
+    memcpy(written, name.data, name.len);
+    keys = rules_split_name(written, &rule->db);
+    if (rule->db != RULES_ANY_DB)
+        rule->keys_at = (unsigned)sprintf(rule->glob, "db:%d ", rule->db);
+    strcpy(rule->glob + rule->keys_at, keys);
+}
+
 static bool parse_rule(struct herd_rule *rule, struct slice glob, const char **text, unsigned number,
                        char *why)
 {
@@ -97,7 +143,7 @@ static bool parse_rule(struct herd_rule *rule, struct slice glob, const char **t
     if (glob.len >= sizeof rule->glob)
         return refuse(why, number, "its pattern is longer than %zu bytes", sizeof rule->glob - 1);
     *rule = (struct herd_rule){.park_ms = RULES_PARK_DEFAULT_MS, .early = EARLY_DEFAULT, .reloads = true};
-    memcpy(rule->glob, glob.data, glob.len);
+    set_name(rule, glob);
     while ((word = list_word(text)).len > 0) {
         if (!set(rule, word, list_word(text), number, why))
             return false;
@@ -115,7 +161,7 @@ bool rules_parse(const char *text, struct herd_rules *rules, char why[RULES_ERRO
 {
     *rules = (struct herd_rules){.automatic = true};
     while (*text != '\0') {
-        struct slice glob = list_word(&text);
+        struct slice glob = rules_cut_name(&text);
 
         if (is_last(text) && (slice_is(glob, "auto") || slice_is(glob, "no"))) {
             rules->automatic = slice_is(glob, "auto");
@@ -126,6 +172,7 @@ bool rules_parse(const char *text, struct herd_rules *rules, char why[RULES_ERRO
                 return refuse(why, RULES_MAX + 1, "there can be no more than %d", RULES_MAX);
             if (!parse_rule(rule, glob, &text, rules->len + 1, why))
                 return false;
+            rules->names_dbs |= rule->db != RULES_ANY_DB;
             rules->graces |= rule->grace_ms > 0;
             rules->limits |= rule->fetches > 0;
             rules->len++;
@@ -136,11 +183,14 @@ bool rules_parse(const char *text, struct herd_rules *rules, char why[RULES_ERRO
     return true;
 }
 
-const struct herd_rule *rules_find(const struct herd_rules *rules, struct slice name)
+const struct herd_rule *rules_find(const struct herd_rules *rules, int db, struct slice name)
 {
     for (unsigned i = 0; i < rules->len; i++) {
-        if (glob_matches(slice_of(rules->rules[i].glob), name))
-            return &rules->rules[i];
+        const struct herd_rule *rule = &rules->rules[i];
+
+        if ((rule->db == RULES_ANY_DB || rule->db == db || db == RULES_ANY_DB) &&
+            glob_matches(slice_of(rule->glob + rule->keys_at), name))
+            return rule;
     }
     return NULL;
 }

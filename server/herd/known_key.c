@@ -5,6 +5,7 @@
 #include "server/core/hooks.h"
 #include "server/herd/places.h"
 #include "server/herd/protect.h"
+#include "server/store/usage/db_usage.h"
 #include "server/store/eviction/keep_all.h"
 
 enum {
@@ -18,21 +19,23 @@ enum {
     LOST_MIN_MS = 1000,   /* no fetch counts as lost before this time */
 };
 
-const struct herd_rule *known_rule(const struct server *server, struct slice name)
+const struct herd_rule *known_rule(const struct server *server, uint8_t db, struct slice name)
 {
     const struct herd_rules *rules = herd_rules_now(server);
 
-    return rules != NULL ? rules_find(rules, name) : NULL;
+    if (rules == NULL)
+        return NULL;
+    return rules_find(rules, rules->names_dbs ? store_owner_of(server->store, db) : RULES_ANY_DB, name);
 }
 
-bool protect_has_rule(const struct exec *x, struct slice name)
+bool protect_has_rule_in(const struct exec *x, uint8_t db, struct slice name)
 {
-    return known_rule(x->server, name) != NULL;
+    return herd_rules_now(x->server) != NULL && known_rule(x->server, exec_meant_db(x, db), name) != NULL;
 }
 
-struct tally *herd_tally(struct server *server, struct slice name)
+struct tally *herd_tally(struct server *server, uint8_t db, struct slice name)
 {
-    const struct herd_rule *rule = known_rule(server, name);
+    const struct herd_rule *rule = known_rule(server, db, name);
 
     return rule != NULL ? rule->tally : NULL;
 }
@@ -42,7 +45,7 @@ bool known_find(const struct exec *x, const struct key *key, struct known *k)
     const struct herd_rules *rules = herd_rules_now(x->server);
     struct slice name = key_slice(key);
 
-    k->rule = rules != NULL ? rules_find(rules, name) : NULL;
+    k->rule = rules != NULL ? known_rule(x->server, exec_meant_db(x, key->db), name) : NULL;
     if ((k->rule == NULL && rules != NULL && !rules->automatic) ||
         store_keeps_by_name(x->store, key->db, name))
         return false;
@@ -57,7 +60,7 @@ bool known_find(const struct exec *x, const struct key *key, struct known *k)
 bool known_has_origin(struct exec *x, const struct key *key)
 {
     return (atomic_load_explicit(&x->server->modes, memory_order_relaxed) & SERVER_ORIGINS) &&
-           hooks.has_origin(x, key_slice(key));
+           hooks.has_origin(x, key->db, key_slice(key));
 }
 
 bool known_was_just_deleted(const struct exec *x, const struct key *key, instant when)

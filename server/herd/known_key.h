@@ -13,7 +13,7 @@ struct known {
 /* Returns false if herd protection does not concern the key. */
 bool known_find(const struct exec *x, const struct key *key, struct known *known);
 /* Returns only the rule, or NULL. */
-const struct herd_rule *known_rule(const struct server *server, struct slice name);
+const struct herd_rule *known_rule(const struct server *server, uint8_t db, struct slice name);
 /* Corral loads keys with an origin itself, and a client that gets a miss would not fill them. */
 bool known_has_origin(struct exec *x, const struct key *key);
 

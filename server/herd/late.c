@@ -265,7 +265,7 @@ enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, str
     struct miss miss;
     struct known k;
 
-    if (!protect_has_rule(x, herd_name(edit)) &&
+    if (!protect_key_has_rule(x, &edit->key) &&
         fetching_stored_simply(h->fetching, edit->key.hash, places_owner(x), store_last_drop(x->store))) {
         counter_add(x->counters, herd_fills, 1);
         return PROTECT_IN_TIME;
@@ -329,7 +329,7 @@ enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, str
 /* The old value is not served for longer than it would have been without the delete. */
 void protect_drop(struct exec *x, struct store_edit *edit)
 {
-    const struct herd_rule *rule = known_rule(x->server, herd_name(edit));
+    const struct herd_rule *rule = known_rule(x->server, edit->key.db, herd_name(edit));
     int64_t grace_ms;
 
     edit->announced = true; /* by protect_deleted() */
@@ -461,7 +461,7 @@ uint32_t herd_shape(void *arg, const struct store_edit *before, struct store_val
     if (rules == NULL || server_db_is_hidden(arg, before->key.db))
         return 0;
     took = rules->measures ? fetch_took(arg, before, value) : 0;
-    if ((rule = rules_find(rules, herd_name(before))) == NULL)
+    if ((rule = known_rule(arg, before->key.db, herd_name(before))) == NULL)
         return took;
     if (!before->announced)
         note_change(arg, &before->key);

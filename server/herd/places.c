@@ -2,11 +2,12 @@
 
 #include "server/core/batch.h"
 #include "server/core/post.h"
+#include "server/herd/known_key.h"
 
-struct limit *places_limit(struct server *server, struct slice name)
+struct limit *places_limit(struct server *server, uint8_t db, struct slice name)
 {
     const struct herd_rules *rules = herd_rules_now(server);
-    const struct herd_rule *rule = rules != NULL && rules->limits ? rules_find(rules, name) : NULL;
+    const struct herd_rule *rule = rules != NULL && rules->limits ? known_rule(server, db, name) : NULL;
 
     return rule != NULL && rule->fetches > 0 ? rule->tally->limit : NULL;
 }
@@ -28,7 +29,7 @@ uint64_t places_asker(const struct exec *x)
 
 bool places_take(struct exec *x, const struct store_edit *edit, uint32_t lease_ms)
 {
-    struct limit *limit = places_limit(x->server, herd_name(edit));
+    struct limit *limit = places_limit(x->server, edit->key.db, herd_name(edit));
     struct limited_fetch fetch = {.key = edit->key.hash};
 
     return limit == NULL || limit_take(limit, &fetch, x->steady, (span){lease_ms}, false);
@@ -45,7 +46,7 @@ bool places_take_for(struct exec *x, const struct key *key, const struct herd_ru
 void places_leave(struct server *server, uint64_t owner, const struct key *key, bool others, instant steady,
                   uint32_t took_ms)
 {
-    struct limit *limit = places_limit(server, key_slice(key));
+    struct limit *limit = places_limit(server, key->db, key_slice(key));
     struct limited_fetch fetch = {.key = key->hash, .owner = owner};
 
     if (limit != NULL && limit_leave(limit, &fetch, others, took_ms))

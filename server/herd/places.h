@@ -10,7 +10,7 @@
 #include "server/herd/herd_inside.h"
 
 /* Returns the limit for this key, or NULL if there is none. */
-struct limit *places_limit(struct server *server, struct slice name);
+struct limit *places_limit(struct server *server, uint8_t db, struct slice name);
 
 /* Returns a number for the client that sent the current request. It is the same at all nodes. */
 uint64_t places_owner_of(const struct server *server, const struct session *session,

@@ -208,7 +208,7 @@ static void note_sent(struct exec *x, const struct key *key, const struct known 
                          !k->fill_profile.rarely && !k->fill_profile.busy))
         fill_profiles_sent(h->fill_profiles, k->prefix, miss->repeats, x->steady);
     if (answer == FETCH_SENT_LATE)
-        HERD_COUNT(x, herd_leases_expired, herd_tally(x->server, name), expired);
+        HERD_COUNT(x, herd_leases_expired, herd_tally(x->server, exec_meant_db(x, x->db), name), expired);
     herd_note_granted(x, name);
     if (answer == FETCH_SENT_ALL)
         herd_changed(x->server, key->db, name, true);
@@ -490,7 +490,7 @@ void protect_missed_quietly(struct exec *x, const struct key *key)
 bool protect_untold(struct exec *x, struct slice name, bool several, bool *has_place)
 {
     struct key key = store_key_in(x->store, server_db(x->server, x->session->db), name);
-    const struct herd_rule *rule = known_rule(x->server, name);
+    const struct herd_rule *rule = known_rule(x->server, key.db, name);
     struct miss miss;
 
     if (rule == NULL || protect_fetching(x) == NULL)

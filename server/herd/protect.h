@@ -45,7 +45,15 @@ static inline bool protect_on(const struct exec *x)
 {
     return __builtin_expect(atomic_load_explicit(&x->server->herd_rules, memory_order_acquire) != NULL, 0);
 }
-bool protect_has_rule(const struct exec *x, struct slice name);
+bool protect_has_rule_in(const struct exec *x, uint8_t db, struct slice name);
+static inline bool protect_has_rule(const struct exec *x, struct slice name)
+{
+    return protect_has_rule_in(x, x->db, name);
+}
+static inline bool protect_key_has_rule(const struct exec *x, const struct key *key)
+{
+    return protect_has_rule_in(x, key->db, key_slice(key));
+}
 
 /* Returns the keys that clients are loading now, or NULL if herd-protect turns everything off. */
 static inline struct fetching *protect_fetching(const struct exec *x)
@@ -220,14 +228,14 @@ static inline void protect_deleted(struct exec *x, const struct store_edit *edit
     struct fetching *fetching = protect_fetching(x);
 
     store_edit_deleted(edit);
-    if (fetching != NULL && (!copy || protect_has_rule(x, key_slice(&edit->key))))
+    if (fetching != NULL && (!copy || protect_key_has_rule(x, &edit->key)))
         recent_keys_note(&fetching->deleted, edit->key.hash, x->steady);
     if (fetching != NULL && protect_on(x))
         protect_note_delete(x, &edit->key);
     if (__builtin_expect(fetching != NULL && fetching_knows(fetching, edit->key.hash), 0))
         protect_deleted_slow(x, edit, copy);
     if (fetching != NULL && !forgotten_is_empty(fetching->forgotten, x->steady) &&
-        (copy || protect_has_rule(x, key_slice(&edit->key))))
+        (copy || protect_key_has_rule(x, &edit->key)))
         forgotten_deleted(fetching->forgotten, edit->key.hash, x->steady);
 }
 /* Like store_edit_drop(), for a client's delete. With `deletes soft`, the value is kept as a stale one. */

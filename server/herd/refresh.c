@@ -51,7 +51,7 @@ void refresh_note_probe(struct exec *x, const struct key *key)
 
 void refresh_note_taken(struct exec *x, const struct key *key)
 {
-    if (protect_has_rule(x, key_slice(key)))
+    if (protect_key_has_rule(x, key))
         note_probe_at(x, key, after(x->steady, (span){JUST_MS - PROBED_MS}));
 }
 
@@ -183,7 +183,7 @@ enum store_status refresh_expire_slow(struct exec *x, struct store_edit *edit, i
     struct store_herd herd;
 
     if (took_ms == 0 || status != STORE_OK || !edit->found || !is_before(edit->now, edit->expires) ||
-        !protect_has_rule(x, herd_name(edit)))
+        !protect_key_has_rule(x, &edit->key))
         return status;
     herd = edit->herd;
     herd.fill_ms = refresh_planned_ms(took_ms, since(edit->expires, edit->now));

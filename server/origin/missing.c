@@ -65,7 +65,7 @@ static bool take_live(struct exec *x, const struct key *key, struct origin *o, u
 /* No client waits for this fetch. While it is running, its lease prevents another one. */
 static void refresh(struct exec *x, const struct key *key)
 {
-    struct origin *o = origins_match(x->server->origins, key_slice(key));
+    struct origin *o = origins_match(x, key->db, key_slice(key));
     struct fetch *f;
     uint64_t token;
 
@@ -94,9 +94,9 @@ void origins_hit_slow(struct exec *x, const struct key *key, const struct store_
 
 /* ---- one key ---- */
 
-bool origins_has(struct exec *x, struct slice name)
+bool origins_has(struct exec *x, uint8_t db, struct slice name)
 {
-    struct origin *o = origins_match(x->server->origins, name);
+    struct origin *o = origins_match(x, db, name);
     bool has = o != NULL;
 
     origin_unpin(&o);
@@ -105,7 +105,7 @@ bool origins_has(struct exec *x, struct slice name)
 
 bool origins_ask(struct exec *x, const struct key *key)
 {
-    if (!origins_has(x, key_slice(key)))
+    if (!origins_has(x, key->db, key_slice(key)))
         return false;
     x->session->parked = PARK_ASKING;
     return true;
@@ -122,7 +122,7 @@ bool origins_may_have(struct exec *x, const struct key *key)
         return false;
     if (origins_look(x, key, &peek) && ((peek.state & ITEM_NEGATIVE) || state_is_typed(peek.state)))
         return false;
-    return origins_has(x, key_slice(key));
+    return origins_has(x, key->db, key_slice(key));
 }
 
 bool origins_instead(struct exec *x, const struct key *key, struct origin_loaded *loaded)
@@ -181,7 +181,8 @@ static void note_removals(struct exec *x, const struct command *command, const s
 
     for (uint32_t n = 0; n < keys_count(keys); n++) {
         if (old_values_key(x, command, rq, keys_word(keys, n), room, &key) &&
-            origins_has(x, key_slice(&key)) && (command->writes == WRITES_DELETE || is_in_store(x, &key)))
+            origins_has(x, key.db, key_slice(&key)) &&
+            (command->writes == WRITES_DELETE || is_in_store(x, &key)))
             (void)findings_add(x->origin_findings, &key, FINDING_ABSENT); /* or else they are refused */
     }
 }

@@ -1,5 +1,5 @@
 /* origin_rules.h - parses the option `origin`, which says which keys belong to which origin.
- * origin <glob> <url> [ttl s] [timeout ms] [in-flight n] [retries n]
+ * origin [db:<number>] <glob> <url> [ttl s] [timeout ms] [in-flight n] [retries n]
  *   [negative-ttl s] [grace ms] [write through|behind|off] [guard key]
  * The option can contain several rules, with or without a ';' between them. The first rule whose glob matches
  * a key is used. */
@@ -16,6 +16,7 @@ enum origin_write { ORIGIN_WRITE_OFF, ORIGIN_WRITE_THROUGH, ORIGIN_WRITE_BEHIND 
 struct origin_rule {
     const char *glob, *url; /* as the user has written them */
     const char *shown;      /* the URL without its password, for logs and INFO */
+    int for_db;             /* the database of this node whose keys have the origin; -1: all */
     enum origin_kind kind;
     const char *host; /* RESP over TCP: name or address; NULL: uses the Unix socket `path` */
     int port;

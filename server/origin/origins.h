@@ -20,7 +20,7 @@ struct origins;
 
 /* Returns true if the key is loaded from an origin when it is missing. Only call it if SERVER_ORIGINS is
  * set. */
-bool origins_has(struct exec *x, struct slice name);
+bool origins_has(struct exec *x, uint8_t db, struct slice name);
 
 /* ---- for server.c: starting and stopping ---- */
 

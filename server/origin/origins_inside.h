@@ -47,7 +47,7 @@ struct origins {
 /* ---- for the workers ---- */
 
 /* Returns the origin of a key with a pin for the caller, or NULL if the key has none. */
-struct origin *origins_match(struct origins *origins, struct slice name);
+struct origin *origins_match(const struct exec *x, uint8_t db, struct slice name);
 /* Creates a fetch, and takes over one pin of `origin`. Returns NULL if memory is short; the caller then keeps
  * the pin. */
 struct fetch *origins_fetch_new(struct origins *origins, struct origin *origin, const struct key *key);

@@ -273,7 +273,7 @@ static void read_key(struct reading *r, const struct key *key)
             origins_hit(x, key, &peek);
         return;
     }
-    if (is_found_out(r, key) || (o = origins_match(x->server->origins, key_slice(key))) == NULL)
+    if (is_found_out(r, key) || (o = origins_match(x, key->db, key_slice(key))) == NULL)
         return;
     if (guard_denies(x, o, key))
         note_absent(r, key, o);
@@ -341,7 +341,8 @@ static void note_written(struct exec *x, const struct queued *q)
         return;
     for (uint32_t n = 0; n < keys_count(keys); n++) {
         if (old_values_key(x, q->command, &q->request, keys_word(keys, n), room, &key) &&
-            findings_get(x->origin_findings, &key, NULL) == FINDING_NONE && origins_has(x, key_slice(&key)))
+            findings_get(x->origin_findings, &key, NULL) == FINDING_NONE &&
+            origins_has(x, key.db, key_slice(&key)))
             (void)findings_add(x->origin_findings, &key, FINDING_WRITTEN);
     }
 }
@@ -417,7 +418,7 @@ static bool has_origin(struct exec *x, const struct command *command, const stru
     for (uint32_t n = 0; n < keys_count(keys); n++) {
         struct slice name = command_key(command, rq, keys_word(keys, n), room);
 
-        if (name.data != NULL && origins_has(x, name))
+        if (name.data != NULL && origins_has(x, x->db, name))
             return true;
     }
     return false;

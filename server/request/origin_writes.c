@@ -52,7 +52,7 @@ static void writing_free(struct writing *w)
 
 static struct origin *origin_to_write(struct exec *x, struct slice name)
 {
-    struct origin *o = origins_match(x->server->origins, name);
+    struct origin *o = origins_match(x, x->db, name);
 
     if (o != NULL && o->rule.write == ORIGIN_WRITE_OFF)
         origin_unpin(&o);

@@ -13,6 +13,7 @@ from history import DEL, GET, MISS, OK
 from machine import Thread, sleep
 
 RULE = "ruled:* park 2000 lease 1000; page:*; soft:* deletes soft; fixed:* addresses fixed"
+RULE_BY_DATABASE = "; ".join("db:%d %s" % (db, rule) for db in (0, batch_herds.DB) for rule in RULE.split("; "))
 # Each seed has about half of these. README.md explains them.
 FEATURES = ["timestamps", "shared", "pools", "slow keys", "expiry", "deletes", "disconnects", "soft deletes", *BEHAVIOURS,
             "fixed addresses", "fills in parts", "polls"]
@@ -79,6 +80,8 @@ class Herds(Callers):
     def __init__(self, *scene):
         super().__init__(*scene)
         self.herds, self.protection = [], self.plan.options.get("herd-protect")
+        if self.protection == RULE_BY_DATABASE:
+            self.protection = RULE
         self.features, self.pages, self.frameworks = self.plan.herds, [], []
         self.applications = {name: [shape(self, alias) for alias in (1, 2, 3)] for name, shape in pages.SHAPES.items()}
         self.run(self.play, self.caller(), [self.caller() for _ in range(READERS)])

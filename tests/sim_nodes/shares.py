@@ -3,6 +3,7 @@
 Only full nodes reach the limits, and these may evict or refuse anyway. So the judges allow nothing more than in other seeds."""
 import random
 
+import herds
 from batch_herds import DB as HERDS_DB
 from key_scans import FLUSHED_DB, LISTED_DB
 from sessions import CACHE_DB, KEPT_DB
@@ -35,6 +36,8 @@ def switch_on(plan, may_add_step):
         return
     plan.options.update({name: value for name, value in choose_shares(plan, rng).items() if value})
     plan.options["db-keep-memory"] = "0:45%" if plan.is_full and plan.keeps("ballast:") else "0:100%"
+    if plan.options.get("herd-protect") == herds.RULE:
+        plan.options["herd-protect"] = herds.RULE_BY_DATABASE
     if may_add_step and most_shares(plan) > 0 and rng.random() < CHANGES:
         plan.steps.insert(rng.randint(0, len(plan.steps)), plan.steps[0]._replace(kind="change_shares", seed=rng.getrandbits(32)))
         plan.steps = [old._replace(number=number) for number, old in enumerate(plan.steps, 1)]

@@ -233,3 +233,51 @@ log_in() { printf '%s\n' "set any 0 0 $((${#1} + 7))" "$1 secret"; }
     is "" timeout 60 cat <&"$fd"
     is END memcache 'get page'
 }
+
+# ---- rules ----
+
+@test "a rule of herd-protect can be for one database" {
+    start_cluster 2
+    corral protect --db 1 'page:*' --lease 1m | grep '^db:1 page:\* is protected at 2 of 2 nodes'
+    corral protect --db 1 'page:*' --park 1ms
+    is $'herd-protect\ndb:1 page:* lease 60000 park 1' only_at 1 CONFIG GET herd-protect
+    for db in 1 2; do
+        for key in page:{1..8}; do # each value is older than the delete
+            printf '%s\n' "GET $key" "DEL $key" | cli -n "$db"
+        done
+    done
+    corral protect --list | grep -E '^ +0 +8 +8 .* db:1 page:\* lease'
+    corral protect --remove --db 1 'page:*'
+    is 'herd-protect' cli CONFIG GET herd-protect
+}
+
+@test "a rule for one database keeps stale sets out of that one only" {
+    local fd db
+
+    start_node --herd-protect 'db:1 page:* lease 30000' --lease-max-ms 30000
+    for db in 1 2; do
+        exec {fd}<>"/dev/tcp/127.0.0.1/$PORT"
+        printf '%s\r\n' "SELECT $db" 'GET page:1' >&"$fd"
+        is $'+OK\n$-1' lines "$fd" 2
+        is 0 cli -n "$db" DEL page:1
+        printf 'SET page:1 stale\r\n' >&"$fd"
+        lines "$fd" 1
+    done
+    is 0 cli -n 1 EXISTS page:1
+    is stale cli -n 2 GET page:1
+}
+
+@test "an origin can be for one database" {
+    start_node
+    local origin=$PORT
+
+    is OK cli SET user:1 Ada
+    PORT='' MC_PORT=''
+    start_node --origin "db:1 user:* redis://127.0.0.1:$origin write through"
+    is Ada cli -n 1 GET user:1
+    is "" cli -n 2 GET user:1
+    printf '%s\n' MULTI 'SELECT 2' 'SET user:2 Bob' 'SELECT 1' 'GET user:2' EXEC | cli -n 1
+    is OK cli -n 1 SET user:3 Eve
+    is $'Ada\n\nEve' redis-cli -p "$origin" MGET user:1 user:2 user:3
+    cli INFO origins | grep 'glob=db:1 user:\*'
+}

@@ -16,7 +16,7 @@ static void note_stale_fill(struct exec *x, uint64_t key)
 
 void fill_deleted_slow(struct exec *x, const struct key *key)
 {
-    if (!protect_has_rule(x, key_slice(key)))
+    if (!protect_key_has_rule(x, key))
         return;
     if (open_fills_overtake(x->server->open_fills, key->hash, known_transaction(x), x->steady))
         note_stale_fill(x, key->hash);
@@ -31,7 +31,7 @@ struct fill_write fill_write_of(const struct exec *x, const struct store_edit *e
                                .client = places_owner(x),
                                .now = x->steady,
                                .longest = {option_live(x->options, lease_max_ms)},
-                               .has_rule = protect_on(x) && protect_has_rule(x, key_slice(&edit->key)),
+                               .has_rule = protect_on(x) && protect_key_has_rule(x, &edit->key),
                                .key_exists = edit_exists(edit),
                                .transaction = known_transaction(x),
                                .address = known_address(x)};
@@ -61,8 +61,7 @@ enum fill_part fill_continue(struct exec *x, const struct store_edit *edit, cons
 
 void fill_limit_if_in_doubt(struct exec *x, struct store_edit *edit)
 {
-    if (fill_was_stale(x, &edit->key) && protect_has_rule(x, key_slice(&edit->key)) &&
-        !is_kept(x, &edit->key))
+    if (fill_was_stale(x, &edit->key) && protect_key_has_rule(x, &edit->key) && !is_kept(x, &edit->key))
         store_edit_limit(edit, (span){option_live(x->options, lease_max_ms)}, 0);
 }
 
@@ -88,7 +87,7 @@ enum store_status fill_string_slow(struct exec *x, struct store_edit *edit, stru
     struct fill_write write;
     enum protect_late late;
 
-    if (how == FILL_IF_RULE && !protect_has_rule(x, key_slice(&edit->key)))
+    if (how == FILL_IF_RULE && !protect_key_has_rule(x, &edit->key))
         return store_edit_put(edit, value);
     if (value->expires.ms != 0 && !is_before(x->now, value->expires)) {
         (void)delete_key(x, edit, DELETE_KEEPS_ITEM);

@@ -71,7 +71,7 @@ static inline void delete_if_past(struct exec *x, struct store_edit *edit, insta
  * that this is meant as a delete. */
 static inline void delete_if_rule(struct exec *x, struct store_edit *edit)
 {
-    if (protect_on(x) && protect_has_rule(x, key_slice(&edit->key)))
+    if (protect_on(x) && protect_key_has_rule(x, &edit->key))
         (void)delete_key(x, edit, DELETE_KEEPS_ITEM);
 }
 

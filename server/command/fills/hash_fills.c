@@ -24,7 +24,7 @@ static bool has_missed(const struct exec *x, const struct key *key, struct slice
 void fill_missed_fields(struct exec *x, const struct key *key, struct field_list fields, bool is_counted)
 {
     fill_missed(x, key);
-    if (!protect_on(x) || !protect_has_rule(x, key_slice(key)))
+    if (!protect_on(x) || !protect_key_has_rule(x, key))
         return;
     for (uint32_t i = 0; i < fields.count; i++)
         recent_keys_note(&x->server->open_fills->missed_fields,

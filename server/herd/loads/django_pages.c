@@ -31,7 +31,7 @@ bool django_pages_pause(struct exec *x, const struct key *key)
 
     if (!waiters_is_at(&s->waiter, key->hash, key->db) || !is_header_list(key) || !may_pause(x))
         return false;
-    max_wait.ms = known_max_wait_ms(x, known_rule(x->server, key_slice(key)));
+    max_wait.ms = known_max_wait_ms(x, known_rule(x->server, key->db, key_slice(key)));
     if (!is_before(end, after(s->parked_first, max_wait)))
         return false;
     s->waiter.has_paused = true;

@@ -40,7 +40,7 @@ static bool is_due(const struct exec *x, const struct key *key)
 
     if (s->waiter.is_chosen && waiters_is_at(&s->waiter, key->hash, key->db) && !reload_was_sent(x))
         return true;
-    return (s->waiter.is_chosen || (reload_was_sent(x) && protect_has_rule(x, key_slice(key)))) &&
+    return (s->waiter.is_chosen || (reload_was_sent(x) && protect_key_has_rule(x, key))) &&
            recent_keys_has(&x->server->herd->filled, key->hash, s->parked_first, (span){0});
 }
 

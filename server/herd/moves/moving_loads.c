@@ -35,7 +35,7 @@ static struct forgotten_load unknown_load(const struct worker *w, const struct k
 {
     return (struct forgotten_load){.until = until,
                                    .drops = (uint32_t)store_last_drop(w->server->store) - DROP_TIMES_LONG_AGO,
-                                   .is_deleted = protect_has_rule(&w->exec, key_slice(key))};
+                                   .is_deleted = protect_key_has_rule(&w->exec, key)};
 }
 
 void loads_note_delete(struct worker *w, const struct key *key, span ago)
@@ -43,7 +43,7 @@ void loads_note_delete(struct worker *w, const struct key *key, span ago)
     struct followed *limits = store_followed(w->server->store);
     struct fetching *f = protect_fetching(&w->exec);
 
-    if (f != NULL && protect_has_rule(&w->exec, key_slice(key)))
+    if (f != NULL && protect_key_has_rule(&w->exec, key))
         recent_keys_note(&f->deleted, key->hash, after(w->steady, (span){-ago.ms}));
     if (limits != NULL)
         followed_deleted_earlier(limits, key->db, key_slice(key), key->hash, ago, clock_items());
@@ -56,7 +56,7 @@ void loads_note_lost(struct worker *w, const struct key *key)
     loads_note_delete(w, key, (span){0});
     if (f != NULL)
         fetching_forget(f, key->hash, unknown_load(w, key, after(w->steady, longest_load(w))),
-                        protect_has_rule(&w->exec, key_slice(key)), w->steady);
+                        protect_key_has_rule(&w->exec, key), w->steady);
 }
 
 void loads_note_unknown(struct worker *w)
@@ -140,7 +140,7 @@ struct forgotten_load loads_uncounted(const struct worker *w, const struct key *
     instant lost_until = {f->lost_until_ms};
     struct forgotten_load load = forgotten_find(f->forgotten, key->hash, false, w->steady);
 
-    if (load.until.ms != 0 && protect_has_rule(&w->exec, key_slice(key)))
+    if (load.until.ms != 0 && protect_key_has_rule(&w->exec, key))
         load = fetching_find_forgotten_copy(f, key->hash, w->steady);
     if (!load.is_deleted && r != NULL && is_before(w->steady, lost_until) &&
         r->lacks_loads[routes_granule(r, slot_of_key(key_slice(key)))])
@@ -164,7 +164,7 @@ static void give_delete(const struct moving_key *m)
     span ago = {-1};
 
     if (m->fetching != NULL && loads_may_be_unreported(m->worker) &&
-        protect_has_rule(&m->worker->exec, key_slice(key)) &&
+        protect_key_has_rule(&m->worker->exec, key) &&
         recent_keys_has(&m->fetching->deleted, key->hash, m->moment.now, longest_load(m->worker)))
         ago.ms = recent_keys_age_ms(&m->fetching->deleted, key->hash, m->moment.now);
     if (ago.ms >= 0 || (limits != NULL && followed_was_deleted(limits, key->db, key_slice(key), key->hash,
@@ -194,7 +194,7 @@ static void give_row(const struct moving_key *m)
                              .db = m->key->db,
                              .name = key_slice(m->key),
                              .now = m->moment.now,
-                             .copies = protect_has_rule(&m->worker->exec, key_slice(m->key)),
+                             .copies = protect_key_has_rule(&m->worker->exec, m->key),
                              .dropped = store_last_drop_of(m->worker->server->store, m->key, NULL),
                              .store = m->worker->server->store,
                              .longest = longest,
@@ -270,7 +270,7 @@ static void give(struct worker *w, const struct key *key, bool with_slot, struct
         give_row(&m);
     open_misses_extract(w, key->hash, give_miss, &m);
     give_forgotten(&m);
-    if (with_slot ? protect_on(&w->exec) : protect_has_rule(&w->exec, key_slice(key)))
+    if (with_slot ? protect_on(&w->exec) : protect_key_has_rule(&w->exec, key))
         give_unknown(&m, with_slot);
     give_stale_fill(&m);
 }
@@ -364,7 +364,7 @@ static void take_forgotten(const struct moving_key *m, struct forgotten_load loa
 
     load.until.ms = min_i64(load.until.ms, after(m->moment.now, longest).ms);
     load.drops = drops_before(m, load.drops, after(m->moment.now, (span){-longest.ms}));
-    fetching_forget(m->fetching, m->key->hash, load, protect_has_rule(&m->worker->exec, key_slice(m->key)),
+    fetching_forget(m->fetching, m->key->hash, load, protect_key_has_rule(&m->worker->exec, m->key),
                     m->worker->steady);
 }
 

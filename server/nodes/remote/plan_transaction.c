@@ -153,7 +153,7 @@ static bool names_key_with_rule(const struct exec *x, const struct transaction *
         struct key_words keys = command_keys(q->command, &q->request);
 
         for (uint32_t k = 0; k < keys_count(keys); k++) {
-            if (protect_has_rule(x, q->request.argv[keys_word(keys, k)]))
+            if (protect_has_rule_in(x, server_db(x->server, q->db), q->request.argv[keys_word(keys, k)]))
                 return true;
         }
     }

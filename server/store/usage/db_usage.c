@@ -9,6 +9,11 @@ void store_set_owner(struct store *store, unsigned db, unsigned owner)
         shares_regroup(store);
 }
 
+uint8_t store_owner_of(const struct store *store, unsigned db)
+{
+    return owner_of(store, db);
+}
+
 bool store_set_db_limits(struct store *store, const struct db_limits limits[STORE_DATABASES_MAX],
                          uint64_t memory)
 {

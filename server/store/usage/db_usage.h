@@ -26,6 +26,7 @@ struct db_usage {
 /* At first, each database has the owner with the same number. Unless `db` is hidden, the caller must have no
  * open edit. */
 void store_set_owner(struct store *store, unsigned db, unsigned owner);
+uint8_t store_owner_of(const struct store *store, unsigned db);
 /* Sets the limits of each owner. `memory` is maxmemory. Only one thread at a time may call this, and it must
  * call it again after a change to a policy for which shares_suit() is true. Returns false if there is not
  * enough memory. */

@@ -273,17 +273,23 @@ static bool list_rules(struct rule_survey *s)
     return s->answered == s->len;
 }
 
+/* The word may begin with a database, because nodes name their rules in this way. */
 static bool is_pattern(const char *word)
 {
-    return word != NULL && word[0] != '\0' && strpbrk(word, " \t\r\n;") == NULL &&
-           strcasecmp(word, "no") != 0 && strcasecmp(word, "auto") != 0;
+    int db;
+
+    return word != NULL && word[0] != '\0' && strchr(word, ';') == NULL &&
+           strpbrk(rules_split_name(word, &db), " \t\r\n") == NULL && strcasecmp(word, "no") != 0 &&
+           strcasecmp(word, "auto") != 0;
 }
 
 int do_protect(struct node *node, const struct args *args)
 {
     const char *glob = args->words[0];
-    bool removes = args->protect_remove.is_set, changes = glob != NULL || removes || tunes(args), ok;
+    bool removes = args->protect_remove.is_set,
+         changes = glob != NULL || removes || args->protect_db.is_set || tunes(args), ok;
     struct rule_survey survey;
+    char with_db[OPTION_VALUE_MAX];
 
     if ((changes && args->protect_list.is_set) || (removes && tunes(args))) {
         fputs("corral: protect either lists the rules, or changes one, or removes one; see corral protect "
@@ -297,6 +303,10 @@ int do_protect(struct node *node, const struct args *args)
     }
     if (changes && !is_pattern(glob))
         return WRONG_ARGUMENTS;
+    if (args->protect_db.is_set) {
+        snprintf(with_db, sizeof with_db, "db:%d %s", (int)args->protect_db.integer, glob);
+        glob = with_db;
+    }
     /* CONFIG SET at one node replaces the rules of all. So first ask for rules that only some nodes have. */
     rule_survey_take(&survey, node);
     ok = !changes  ? list_rules(&survey)

@@ -79,27 +79,30 @@ static void add_nodes(struct usage *u, const struct rule_survey *s, const char *
 
 /* ---- keys ---- */
 
-static void look_for_prefix(struct listing *l, struct slice key)
+static void look_for_prefix(struct listing *l, unsigned db, struct slice key)
 {
     char with_prefix[1 + TALLY_GLOB_MAX] = "*";
 
     for (unsigned i = 0; i < l->rules->len; i++) {
-        strcpy(with_prefix + 1, l->rules->rules[i].glob);
-        if (l->of[i].similar[0] == '\0' && glob_matches(slice_of(with_prefix), key))
+        const struct herd_rule *rule = &l->rules->rules[i];
+
+        strcpy(with_prefix + 1, rule->glob + rule->keys_at);
+        if ((rule->db == RULES_ANY_DB || rule->db == (int)db) && l->of[i].similar[0] == '\0' &&
+            glob_matches(slice_of(with_prefix), key))
             escape_log(key, l->of[i].similar, sizeof l->of[i].similar);
     }
 }
 
 static void add_key(struct listing *l, unsigned db, struct slice key)
 {
-    const struct herd_rule *rule = rules_find(l->rules, key);
+    const struct herd_rule *rule = rules_find(l->rules, (int)db, key);
     bool kept = keep_words_name(l->survey->keep, db, key);
 
     if (rule != NULL) {
         l->of[rule - l->rules->rules].matches_kept |= kept;
         l->of[rule - l->rules->rules].sampled += !kept;
     } else if (!kept) {
-        look_for_prefix(l, key);
+        look_for_prefix(l, db, key);
     }
 }
 

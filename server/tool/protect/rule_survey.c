@@ -86,42 +86,54 @@ static size_t literal_len(const char *glob)
     return strcspn(glob, "*?[\\");
 }
 
-bool rule_is_cancelled(const char *keep, const char *glob)
+bool rule_is_cancelled(const char *keep, const char *name)
 {
     size_t len = 0;
     unsigned db;
+    int own_db;
+    const char *glob = rules_split_name(name, &own_db);
 
     for (struct slice words = slice_of(keep), word; keep_word_next(&words, &word);) {
-        if (keep_word_read(word, &db, &len) != KEEP_DATABASE && len <= literal_len(glob) &&
-            memcmp(glob, word.data, len) == 0)
+        if (keep_word_read(word, &db, &len) == KEEP_DATABASE
+                ? (int)db == own_db
+                : len <= literal_len(glob) && memcmp(glob, word.data, len) == 0)
             return true;
     }
     return false;
 }
 
-void rule_warn_of_keep(const char *keep, const char *glob, FILE *out, const char *prefix)
+void rule_warn_of_keep(const char *keep, const char *name, FILE *out, const char *prefix)
 {
+    int own_db;
+    const char *glob = rules_split_name(name, &own_db);
     struct slice words = slice_of(keep), word;
     size_t literal = literal_len(glob), len = 0;
     unsigned db;
 
     while (keep_word_next(&words, &word)) {
-        if (keep_word_read(word, &db, &len) == KEEP_DATABASE)
+        bool is_db = keep_word_read(word, &db, &len) == KEEP_DATABASE;
+
+        if (is_db && own_db == RULES_ANY_DB)
             fprintf(out,
                     "%sthe rule does not apply in database %u, because its keys are kept (option keep). "
                     "Make sure that your cache uses another database\n",
                     prefix, db);
-        else if (len > literal && glob[literal] == '*' && memcmp(glob, word.data, literal) == 0)
+        else if (!is_db && len > literal && glob[literal] == '*' && memcmp(glob, word.data, literal) == 0)
             fprintf(out, "%sthe rule does not apply to %s, because these keys are kept (option keep)\n",
                     prefix, LOG_TEXT(word));
     }
 }
 
 /* Recognises only the usual cases: a single key, and a shorter prefix. */
-static bool covers(const char *wide, const char *narrow)
+static bool covers(const char *wide_name, const char *narrow_name)
 {
+    int wide_db, narrow_db;
+    const char *wide = rules_split_name(wide_name, &wide_db),
+               *narrow = rules_split_name(narrow_name, &narrow_db);
     size_t len = literal_len(wide);
 
+    if (wide_db != RULES_ANY_DB && wide_db != narrow_db)
+        return false;
     if (narrow[literal_len(narrow)] == '\0')
         return glob_matches(slice_of(wide), slice_of(narrow));
     return strcmp(wide + len, "*") == 0 && strncmp(wide, narrow, len) == 0;

@@ -1,5 +1,7 @@
 #include "server/tool/protect/rule_text.h"
 
+#include "server/herd/herd_rules.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -9,7 +11,7 @@ static bool next_rule(const char **rules, struct slice *glob, struct slice *rule
     const char *begin = *rules + strspn(*rules, " \t\r\n;"), *words = begin;
 
     *rule = (struct slice){(const uint8_t *)begin, strcspn(begin, ";")};
-    *glob = list_word(&words);
+    *glob = rules_cut_name(&words);
     *rules = begin + rule->len;
     return rule->len > 0;
 }
@@ -55,7 +57,7 @@ void rule_text_set(struct rule_text *rule, const char *name, const char *value)
     struct rule_text result = {.overflows = rule->overflows};
     const char *rest = rule->text;
 
-    append(&result, "", list_word(&rest));
+    append(&result, "", rules_cut_name(&rest));
     for (struct slice old_name; (old_name = list_word(&rest)).len > 0;) {
         struct slice old_value = list_word(&rest);
 

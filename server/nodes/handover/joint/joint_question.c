@@ -148,7 +148,7 @@ void joint_take_loads(struct worker *w, const struct question *q, const struct k
     struct slice record;
     struct key named;
 
-    if (q->brings_loads && protect_has_rule(&w->exec, key_slice(key)) &&
+    if (q->brings_loads && protect_key_has_rule(&w->exec, key) &&
         !link_knows(links_find(w->links, q->member), PEER_KNOWS_LASTING_MOVES))
         loads_note_unknown(w);
     if (move_open_loads(w, trip, &named, &record) && named.hash == key->hash)

@@ -215,7 +215,7 @@ static bool names_key_with_origin(struct exec *x, const struct entry *e)
     uint8_t room[COMMAND_KEY_ROOM];
 
     for (uint32_t i = 0; (x->server->modes & SERVER_ORIGINS) && i < keys_count(keys); i++) {
-        if (hooks.has_origin(x, command_key(e->command, &e->request, keys_word(keys, i), room)))
+        if (hooks.has_origin(x, x->db, command_key(e->command, &e->request, keys_word(keys, i), room)))
             return true;
     }
     return false;

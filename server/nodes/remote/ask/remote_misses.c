@@ -35,9 +35,11 @@ bool remote_miss_begin(struct worker *w, struct session *s, const struct asked *
     missed->owner = owner;
     if (stores(s, c) && misses_take(w, owner, at.hash, client, &missed->miss))
         return true;
-    *missed = (struct remote_miss){
-        owner, {.key = at.hash, .client = client, .db = at.db}, places_limit(w->server, key) != NULL, NULL};
-    return (c->flags & CMD_ASKS_LATE) && (missed->tally = herd_tally(w->server, key)) != NULL;
+    *missed = (struct remote_miss){owner,
+                                   {.key = at.hash, .client = client, .db = at.db},
+                                   places_limit(w->server, at.db, key) != NULL,
+                                   NULL};
+    return (c->flags & CMD_ASKS_LATE) && (missed->tally = herd_tally(w->server, at.db, key)) != NULL;
 }
 
 static bool is_late(struct worker *w, const struct miss *miss, struct slice key)
@@ -84,7 +86,7 @@ static struct miss *find(struct exec *x, struct slice key)
 
 bool remote_misses_may_block_itself(struct exec *x, struct slice key)
 {
-    return places_limit(x->server, key) != NULL || find(x, key) != NULL;
+    return places_limit(x->server, exec_meant_db(x, x->db), key) != NULL || find(x, key) != NULL;
 }
 
 void remote_misses_add(struct exec *x, struct slice key, const struct ask *part)

@@ -88,7 +88,8 @@ static int64_t may_lend_ms(struct worker *w, const struct key *key, struct slice
     if (option_live(w->exec.options, near_copies) == 0 || !serving_is_strict(&server->serving) ||
         r->source[routes_granule(r, slot_of_key(name))] != NOBODY ||
         atomic_load_explicit(&server->flush_at_ms, memory_order_relaxed) != 0 ||
-        ((modes & SERVER_ORIGINS) && hooks.has_origin(&w->exec, name)) || blocked_pops_may_fill(server, key))
+        ((modes & SERVER_ORIGINS) && hooks.has_origin(&w->exec, key->db, name)) ||
+        blocked_pops_may_fill(server, key))
         return 0;
     ms = least(ms, least(serving_left_ms(&server->serving), keeps_ms(w, key)));
     return ms >= LOAN_MIN_MS && !routes_are_void(server, &w->routes) ? ms : 0;
@@ -259,7 +260,7 @@ static bool may_fetch(struct exec *x, struct slice name)
 {
     unsigned modes = atomic_load_explicit(&x->server->modes, memory_order_relaxed);
 
-    return (modes & SERVER_ORIGINS) && hooks.has_origin(x, name);
+    return (modes & SERVER_ORIGINS) && hooks.has_origin(x, x->db, name);
 }
 
 /* Calls in the loans of all keys that the request may change. For a script, these are only the keys that it

@@ -144,7 +144,7 @@ static bool ask(struct exec *x, struct gather *g, const struct command *command,
         }
         g->from[k] = gather_from(x, g, round, holder);
         if (protect_on(x) && !g->insists)
-            g->insists = (g->tally = herd_tally(x->server, key)) != NULL;
+            g->insists = (g->tally = herd_tally(x->server, exec_meant_db(x, x->db), key)) != NULL;
         g->may_block_itself |= g->insists && remote_misses_may_block_itself(x, key);
         open |= g->from[k] == FROM_OPEN;
     }
@@ -200,7 +200,7 @@ bool several_nodes_lack_origin_key(struct exec *x, const struct gather *g, struc
                                    const struct request *rq)
 {
     for (uint32_t k = g->at; (x->server->modes & SERVER_ORIGINS) && k < g->keys; k++) {
-        if (g->from[k] == FROM_NOBODY && hooks.has_origin(x, rq->argv[keys_word(keys, k - g->at)]))
+        if (g->from[k] == FROM_NOBODY && hooks.has_origin(x, x->db, rq->argv[keys_word(keys, k - g->at)]))
             return true;
     }
     return false;

@@ -88,11 +88,26 @@ static void test_the_first_matching_rule_counts(void **state)
 {
     (void)state;
     accepted("a:1 park 1; a:* park 2; b* park 3", 3);
-    assert_int_equal(rules_find(&rules, slice_of("a:1"))->park_ms, 1);
-    assert_int_equal(rules_find(&rules, slice_of("a:2"))->park_ms, 2);
-    assert_int_equal(rules_find(&rules, slice_of("b"))->park_ms, 3);
-    assert_null(rules_find(&rules, slice_of("c")));
-    assert_null(rules_find(&rules, slice_of("")));
+    assert_int_equal(rules_find(&rules, 0, slice_of("a:1"))->park_ms, 1);
+    assert_int_equal(rules_find(&rules, 0, slice_of("a:2"))->park_ms, 2);
+    assert_int_equal(rules_find(&rules, 0, slice_of("b"))->park_ms, 3);
+    assert_null(rules_find(&rules, 0, slice_of("c")));
+    assert_null(rules_find(&rules, 0, slice_of("")));
+}
+
+static void test_a_rule_may_name_a_database(void **state)
+{
+    (void)state;
+    accepted("db:1  a:* park 1; db:2 * park 2; a:* park 3; db:4 park 4; db:5", 5);
+    assert_string_equal(rules.rules[0].glob, "db:1 a:*");
+    assert_int_equal(rules_find(&rules, 1, slice_of("a:1"))->park_ms, 1);
+    assert_int_equal(rules_find(&rules, 2, slice_of("a:1"))->park_ms, 2);
+    assert_int_equal(rules_find(&rules, 0, slice_of("a:1"))->park_ms, 3);
+    assert_null(rules_find(&rules, 1, slice_of("b")));
+    /* Without a pattern behind it, the word is the name of a key. */
+    assert_int_equal(rules_find(&rules, 0, slice_of("db:4"))->park_ms, 4);
+    assert_non_null(rules_find(&rules, 0, slice_of("db:5")));
+    assert_null(rules_find(&rules, 5, slice_of("b")));
 }
 
 static void test_errors_in_rules(void **state)
@@ -127,6 +142,7 @@ int main(void)
         cmocka_unit_test(test_defaults),
         cmocka_unit_test(test_a_rule_with_all_settings),
         cmocka_unit_test(test_the_first_matching_rule_counts),
+        cmocka_unit_test(test_a_rule_may_name_a_database),
         cmocka_unit_test(test_errors_in_rules),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
