@@ -434,8 +434,9 @@ struct scan_item {
     instant expires;
     uint32_t flags;
     uint8_t state;
-    bool fetched; /* a read has found the item since it was stored */
-    bool copied;  /* another node has a copy */
+    bool fetched;  /* a read has found the item since it was stored */
+    bool copied;   /* another node has a copy */
+    bool is_large; /* see large_items.h */
     bool key_binary;
     bool brief;   /* see struct store_edit */
     uint64_t cas; /* 0: none yet */

@@ -18,6 +18,7 @@
 #include "server/tool/import/source_url.h"
 #include "server/tool/journal_tool.h"
 #include "server/tool/keygen.h"
+#include "server/tool/survey/keys_tool.h"
 #include "server/tool/manage_cluster.h"
 #include "server/tool/node.h"
 #include "server/tool/protect/protect_keys.h"

@@ -281,3 +281,40 @@ log_in() { printf '%s\n' "set any 0 0 $((${#1} + 7))" "$1 secret"; }
     is $'Ada\n\nEve' redis-cli -p "$origin" MGET user:1 user:2 user:3
     cli INFO origins | grep 'glob=db:1 user:\*'
 }
+
+# ---- hot keys and large keys ----
+
+@test "corral keys shows the hot keys, large keys and prefixes of each database of a cluster, without replicas" {
+    local out=$BATS_TEST_TMPDIR/keys
+
+    start_cluster 3 --keep 'db:1 db:2' --standby kept --pack no
+    seq -f 'SET :1:page:%.0f value' 15000 | cli --pipe
+    seq -f 'SET :1:django.contrib.sessions.cache%.0fabc value' 3000 | cli -n 2 --pipe
+    seq -f "RPUSH celery $(printf '%04000d' 0)%.0f" 1000 | cli -n 1 --pipe
+    seq -f "SET image:%.0f $(printf '%040000d' 0)" 30 | cli -n 1 --pipe
+    cli -n 2 -r -1 GET celebrity >/dev/null 3>&- &
+    corral keys >"$out" || true
+    kill "$!"
+    cat "$out"
+    sed -n '/^database 0/,/^$/p' "$out" | grep -E ' 1(4|5)[0-9]{3} +0%  :1:page:\*$'
+    sed -n '/^database 1/,/^$/p' "$out" | grep -A1 'large key' | grep -E '^ +[345]\.[0-9]+ MiB  celery$'
+    sed -n '/^database 1/,/^$/p' "$out" | grep -E ' 30 +0%  image:\*$'
+    sed -n '/^database 2/,$p' "$out" | grep -A1 'hot key' | grep -E '[0-9]  celebrity$'
+    sed -n '/^database 2/,$p' "$out" | grep -E ' [23][0-9]{3} +0%  :1:django\.contrib\.sessions\.cache\*$'
+
+    is 1 cli -n 1 DEL celery
+    corral keys --db 1 >"$out"
+    not grep -E 'celery|database [02]' "$out"
+    is OK cli ACL SETUSER shop on '>secret' +nodes
+    as_shop NODES | grep keys=
+    as_shop NODES KEYS | grep ^NOPERM
+}
+
+@test "INFO prefixes finds a queue among many small keys, and adds up to the size of all items" {
+    start_node --pack no
+    seq -f 'SET :1:page:%.0f value' 30000 | cli --pipe
+    seq -f "RPUSH celery $(printf '%04000d' 0)%.0f" 1000 | cli -n 1 --pipe
+    cli INFO prefixes | grep -E '^prefix0:keys=1,bytes=[45][0-9]{6},read_percent=0,name=celery'
+    cli INFO prefixes | grep -E '^prefix1:keys=30000,.*name=:1:page'
+    is "$(info store_live)" awk -F '[=,]' '/^prefix/ { sum += $4 } END { print sum }' <(cli INFO prefixes)
+}

@@ -250,3 +250,21 @@ while told:
     is 1 redis-cli -p "${PORTS[0]}" -n 1 COPY "{$key}source" "$key" DB 0 REPLACE
     is new at 1 GET "$key"
 }
+
+@test "corral keys counts the reads that copies answer" {
+    local key name readers=()
+
+    start_cluster 3
+    key=$(key_of_first)
+    for name in get mget1 mget2; do
+        at 0 SET "{$key}$name" value
+        kept_at 1 "{$key}$name"
+    done
+    at 1 -r -1 GET "{$key}get" >/dev/null 3>&- &
+    readers+=("$!")
+    at 1 -r -1 MGET "{$key}mget1" "{$key}mget2" >/dev/null 3>&- &
+    readers+=("$!")
+    corral keys >"$BATS_TEST_TMPDIR/keys" || true
+    kill "${readers[@]}"
+    is 3 grep -cE "^ +[0-9]+  \{$key\}" "$BATS_TEST_TMPDIR/keys"
+}

@@ -2,7 +2,8 @@
  *
  * The reply has one text for each node. Its first line consists of words such as `keys=12`, separated by
  * blanks. Then there is a line for each advice to the operator, which begins with "! ". With NODES HISTORY,
- * lines with the figures of the last hour follow, one for each moment (history.h). */
+ * lines with the figures of the last hour follow, one for each moment (history.h). With NODES KEYS, those of
+ * node_keys.h follow. */
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -25,6 +26,7 @@
 #include "server/command/operator/keep_advice.h"
 #include "server/command/operator/key_rules_sync.h"
 #include "server/command/operator/max_age.h"
+#include "server/command/operator/keys/node_keys.h"
 #include "server/command/operator/why.h"
 #include "server/nodes/control/cluster_report.h"
 #include "server/nodes/control/consistency.h"
@@ -322,11 +324,13 @@ static size_t put_others(struct exec *x, bool counts)
 void cmd_nodes(struct exec *x, struct request *rq)
 {
     bool history = rq->argc == 2 && slice_is(rq->argv[1], "history");
+    bool keys = rq->argc >= 2 && slice_is(rq->argv[1], "keys");
+    bool starts = keys && rq->argc == 3 && slice_is(rq->argv[2], "start");
     struct control_status status = {.absent.count = 0};
     struct out text = {0};
 
-    if (rq->argc > 2 || (rq->argc == 2 && !history)) {
-        reply_error(x, "ERR syntax error: NODES [HISTORY]");
+    if (rq->argc != 1u + history + keys + starts) {
+        reply_error(x, "ERR syntax error: NODES [HISTORY | KEYS [START]]");
         return;
     }
     if (x->server->control != NULL)
@@ -341,6 +345,10 @@ void cmd_nodes(struct exec *x, struct request *rq)
     say_advice(x, x->server->control != NULL && x->asked == NULL ? &status.voters : NULL, &text);
     if (history)
         say_history(x, &text);
+    else if (starts)
+        node_keys_start(x);
+    else if (keys)
+        node_keys_write(x, &text);
     reply_array(x, 1 + put_others(x, true) + status.absent.count);
     reply_bulk(x, (struct slice){text.data, text.len});
     x->out->failed |= text.failed;

@@ -443,6 +443,8 @@ bool needs_find(struct needs *n, int db, const struct command *c, const struct r
         n->rights.name = tables.rows[row - (int)tables.rows[row].family].name;
     if (rq->argc > 1 && !(c->flags & CMD_MEMCACHED))
         n->rights.first_word = rq->argv[1];
+    if (c->handler == cmd_nodes && slice_is(n->rights.first_word, "keys")) /* it shows the names of keys */
+        n->rights.also = row_of_constant("hotkeys|get");
     if (c->asks == ASK_ALL_AGREED) {
         n->rights.also = tables.numbers[command_number(command_find(slice_of("invalidate")))];
         ok = add_groups(n, rq);

@@ -13,6 +13,10 @@ enum {
      * exact. */
     LISTED_PER_SHOWN = 8,
     MS = 1000,
+    /* For hot_keys_watch(). */
+    WATCH_TOP = 32,
+    WATCH_PERCENT = 10,
+    WATCH_MS = 5000,
 };
 
 /* The options that were valid when a window was counted. */
@@ -33,6 +37,7 @@ struct hot_keys {
     struct hot_session session;
     /* When the running session ends, on the steady clock; 0: it has no duration. */
     _Atomic int64_t ends_ms;
+    _Atomic int64_t watch_ends_ms; /* the same for hot_keys_watch(); 0: it is not in effect */
     unsigned workers_len;
     struct hot_worker *workers;
 };
@@ -70,7 +75,8 @@ void hot_keys_free(struct hot_keys **hot_keys)
 
 void hot_keys_apply(struct server *server)
 {
-    if (option_live(&server->options, hotkeys_top_k) > 0 || server->hot_keys->session.active)
+    if (option_live(&server->options, hotkeys_top_k) > 0 || server->hot_keys->session.active ||
+        server->hot_keys->watch_ends_ms != 0)
         atomic_fetch_or_explicit(&server->modes, SERVER_HOT_KEYS, memory_order_relaxed);
     else
         atomic_fetch_and_explicit(&server->modes, ~(unsigned)SERVER_HOT_KEYS, memory_order_relaxed);
@@ -138,6 +144,8 @@ static void weigh(const struct hot_session *s, struct hot_worker *w, struct top_
 
 static struct hot_counting counting_now(const struct exec *x)
 {
+    if (option_live(x->options, hotkeys_top_k) == 0 && x->server->hot_keys->watch_ends_ms != 0)
+        return (struct hot_counting){.top = WATCH_TOP, .percent = WATCH_PERCENT, .seconds = 1};
     return (struct hot_counting){option_live(x->options, hotkeys_top_k),
                                  option_live(x->options, hotkeys_sampling_percentage),
                                  option_live(x->options, hotkeys_window_seconds)};
@@ -214,6 +222,27 @@ void hot_keys_after(struct exec *x, const struct command *command, const struct 
     }
 }
 
+void hot_keys_copy_read(struct exec *x, const struct command *command, const struct request *rq)
+{
+    struct hot_worker *w = &x->server->hot_keys->workers[x->worker->index];
+    struct key_words words = command_keys(command, rq);
+    struct hot_counting by = counting_now(x);
+
+    if (by.top == 0)
+        return;
+    turn_window(x, w, &by);
+    for (uint32_t i = 0; i < keys_count(words); i++) {
+        uint8_t room[COMMAND_KEY_ROOM];
+        struct slice name = command_key(command, rq, keys_word(words, i), room);
+        struct top_key key = {.db = (unsigned)x->session->db, .name = name};
+
+        if (name.data == NULL || !is_chosen(w, (uint32_t)by.percent, 100))
+            continue;
+        key.hash = store_key_in(x->store, x->db, name).hash;
+        count(w, &key);
+    }
+}
+
 /* ---- a session ---- */
 
 static void read_cpu(int64_t *user_ms, int64_t *system_ms)
@@ -275,26 +304,44 @@ static void end_session(struct server *server, int64_t lasted_ms)
     hot_keys_apply(server);
 }
 
-static bool is_over(const struct hot_keys *h, instant steady)
+void hot_keys_watch(struct exec *x)
 {
-    int64_t ends_ms = atomic_load_explicit(&h->ends_ms, memory_order_relaxed);
+    x->server->hot_keys->watch_ends_ms = x->steady.ms + WATCH_MS;
+    hot_keys_apply(x->server);
+}
+
+static void end_watch(struct server *server)
+{
+    struct hot_keys *h = server->hot_keys;
+
+    h->watch_ends_ms = 0;
+    for (unsigned i = 0; i < h->workers_len && option_live(&server->options, hotkeys_top_k) == 0; i++)
+        forget_windows(&h->workers[i]);
+    hot_keys_apply(server);
+}
+
+static bool is_over(const _Atomic int64_t *end, instant steady)
+{
+    int64_t ends_ms = atomic_load_explicit(end, memory_order_relaxed);
 
     return ends_ms != 0 && steady.ms >= ends_ms;
 }
 
-/* Only enters the gate if the session has to end, because a script may keep the gate closed for a long
+/* Only enters the gate if something has to end, because a script may keep the gate closed for a long
  * time. */
 void hot_keys_tick(struct server *server, instant steady)
 {
     const struct hot_keys *h = server->hot_keys;
 
-    if (!is_over(h, steady))
+    if (!is_over(&h->ends_ms, steady) && !is_over(&h->watch_ends_ms, steady))
         return;
     (void)gate_enter(server->gate, 0);
     gate_close(server->gate, 0);
     /* Check again, because another worker may have ended the session meanwhile. */
-    if (is_over(h, steady))
+    if (is_over(&h->ends_ms, steady))
         end_session(server, h->session.wanted.duration_ms);
+    if (is_over(&h->watch_ends_ms, steady))
+        end_watch(server);
     gate_open(server->gate, 0);
     gate_leave(server->gate, 0);
 }

@@ -2,7 +2,7 @@
  *
  * There are two kinds of statistics. HOTKEYS START begins a *session*, as in redis 8.6, which measures time
  * and bytes. *Rates* are requests per second in the last complete window, as in Valkey 9.2. They are measured
- * while hotkeys-top-k is set.
+ * while hotkeys-top-k is set, and for a few seconds after hot_keys_watch().
  *
  * Each worker has its own tables, and uses them only inside its batches. A worker that reads the tables of
  * all workers, or begins or ends a session, must be the only one that executes anything (CMD_EXCLUSIVE). */
@@ -49,7 +49,8 @@ struct hot_keys *hot_keys_new(unsigned workers);
 void hot_keys_free(struct hot_keys **hot_keys);
 /* Call this after the options were read, or after one has changed. */
 void hot_keys_apply(struct server *server);
-/* Ends a session that has reached its duration. Worker 0 calls this between two batches. */
+/* Ends a session that has reached its duration, and hot_keys_watch(). Worker 0 calls this between two
+ * batches. */
 void hot_keys_tick(struct server *server, instant steady);
 
 /* ---- called before and after each request, while SERVER_HOT_KEYS is set ---- */
@@ -61,6 +62,9 @@ struct hot_look {
 struct hot_look hot_keys_before(const struct exec *x);
 void hot_keys_after(struct exec *x, const struct command *command, const struct request *rq,
                     const struct hot_look *look);
+/* Instead of both, for a read that a near copy answers. It counts for the rates, because the key's node never
+ * sees it. */
+void hot_keys_copy_read(struct exec *x, const struct command *command, const struct request *rq);
 
 /* ---- only while no other worker executes anything ---- */
 
@@ -74,6 +78,9 @@ struct hot_totals hot_keys_totals(const struct exec *x);
  * HOT_KEYS_SESSION_MAX keys. Returns their number. */
 unsigned hot_keys_heaviest(const struct exec *x, bool by_time, struct top_key *out);
 
+/* Measures rates for the next few seconds, even if hotkeys-top-k is not set. The first ones are complete
+ * after two seconds. */
+void hot_keys_watch(struct exec *x);
 /* Writes the keys with the most requests per second to `out`, in descending order, and at most `most` of
  * them. Returns their number. */
 unsigned hot_keys_rates(const struct exec *x, struct top_key *out, unsigned most);

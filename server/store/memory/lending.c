@@ -204,7 +204,7 @@ uint64_t lending_capacity_max(const struct shard *s)
     return larger(s->weight + minus(lending_total(store), store->lending.needed), shard_room_min(s));
 }
 
-void shard_count_blob(struct shard *s, uint64_t now, uint64_t before)
+void lending_count_blob(struct shard *s, uint64_t now, uint64_t before)
 {
     s->blob_bytes += now - before;
     s->loans.blobs[class_of(now)] += now;

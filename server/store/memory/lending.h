@@ -51,8 +51,8 @@ void lending_refresh(struct shard *s);
 /* Returns an upper limit for the capacity. Shards that evict nothing may have more than their shares, so a
  * large value needs room in the whole store, too. */
 uint64_t lending_capacity_max(const struct shard *s);
-/* Call this when a blob of the shard changes its size. A size of 0 means that there is no blob. */
-void shard_count_blob(struct shard *s, uint64_t now, uint64_t before);
+/* The part of shard_count_blob() that concerns the memory. */
+void lending_count_blob(struct shard *s, uint64_t now, uint64_t before);
 
 /* Call this before making room for a blob of `bytes`, which replaces one of `before` bytes. It borrows what
  * it can, and other shards may evict items for this. Call lending_end() after shard_count_blob(), or after

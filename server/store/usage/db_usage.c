@@ -42,13 +42,16 @@ bool store_set_db_limits(struct store *store, const struct db_limits limits[STOR
 static void add_items(const struct shard *s, unsigned db, uint64_t weight, struct db_usage *all)
 {
     struct db_usage *usage = &all[owner_of(s->store, db)];
+    uint64_t items = shard_count_of(s, (uint8_t)db).items;
 
-    usage->items += shard_count_of(s, (uint8_t)db).items;
+    usage->items += items;
     usage->bytes += weight;
-    if (store_hides_database(s->store, db))
+    if (store_hides_database(s->store, db)) {
+        usage->replica_items += items;
         usage->replica_bytes += weight;
-    else
+    } else {
         usage->kept_bytes += s->keep.db_weights[db];
+    }
 }
 
 static void add_shard(const struct shard *s, struct db_usage *all)

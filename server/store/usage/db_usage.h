@@ -15,9 +15,9 @@ struct db_limits {
 };
 
 struct db_usage {
-    uint64_t items, bytes;  /* of all items, including replicas */
-    uint64_t kept_bytes;    /* without replicas */
-    uint64_t replica_bytes; /* of the items in hidden databases */
+    uint64_t items, bytes;                 /* of all items, including replicas */
+    uint64_t kept_bytes;                   /* without replicas */
+    uint64_t replica_items, replica_bytes; /* of the items in hidden databases */
     uint64_t evicted;
     struct db_limits limits;
     instant kept_full; /* when a write last found no room in kept_max, or 0 if none has since it was set */

@@ -15,7 +15,6 @@ enum {
 struct seen {
     char name[PREFIX_SIZES_NAME]; /* the first bytes of the key */
     uint8_t len;
-    bool read;
     uint32_t bytes;
 };
 
@@ -40,7 +39,6 @@ static void note(void *arg, const struct scan_item *item)
         return;
     s->len = (uint8_t)(item->key.len < sizeof s->name ? item->key.len : sizeof s->name);
     memcpy(s->name, item->key.data, s->len);
-    s->read = item->fetched;
     s->bytes = bytes < UINT32_MAX ? (uint32_t)bytes : UINT32_MAX;
     w->len++;
 }
@@ -87,7 +85,6 @@ static void add(struct work *w, const struct seen *s, size_t len)
     }
     g->items++;
     g->bytes += s->bytes;
-    g->read += s->read;
 }
 
 static int by_bytes(const void *a, const void *b)
@@ -161,7 +158,6 @@ unsigned prefix_sizes(struct store *store, uint64_t (*bytes_of)(const struct sca
         out[i] = w->groups[i];
         out[i].items *= scale;
         out[i].bytes *= scale;
-        out[i].read *= scale;
     }
     free(w);
     return n;

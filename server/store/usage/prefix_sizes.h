@@ -1,5 +1,5 @@
-/* prefix_sizes.h - estimates which prefixes of keys have the most items and use the most memory, for INFO
- * prefixes and for the dictionaries (training.h).
+/* prefix_sizes.h - estimates which prefixes of keys have the most items and use the most memory, for the
+ * dictionaries (training.h).
  *
  * The estimate comes from a random sample of the items, so it takes about a millisecond even if there are
  * millions. If there are few items, all of them are counted.
@@ -16,7 +16,6 @@ struct prefix_size {
     char name[PREFIX_SIZES_NAME]; /* may be cut. Empty: the keys without a ':' */
     size_t name_len;
     double items, bytes;
-    double read; /* items that a client has read since they were stored */
 };
 
 /* Writes the prefixes to `out`, beginning with the one that has the most bytes, and returns their number.

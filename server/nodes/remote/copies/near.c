@@ -9,6 +9,7 @@
 #include "protocol/memcache_text.h"
 #include "server/base/check.h"
 #include "server/core/stats/command_stats.h"
+#include "server/core/stats/hot_keys.h"
 #include "server/core/node_question.h"
 #include "server/core/state.h"
 #include "server/herd/protect.h"
@@ -287,8 +288,10 @@ static void give(struct exec *x, const struct request *rq, struct slice reply)
 }
 
 /* The key's node never sees these reads, and dashboards compute the hit ratio from the usual counters. */
-static void count_near_hits(struct exec *x, uint32_t keys)
+static void count_near_hits(struct exec *x, const struct command *c, const struct request *rq, uint32_t keys)
 {
+    if (atomic_load_explicit(&x->server->modes, memory_order_relaxed) & SERVER_HOT_KEYS)
+        hot_keys_copy_read(x, c, rq);
     counter_add(x->counters, near_hits, keys);
     if (!(x->session->modes & SESSION_NO_TOUCH))
         count_hits(x, keys);
@@ -310,7 +313,7 @@ bool near_give(struct exec *x, const struct entry *e, struct slice reply, const 
     if (!borrowed_was_good(x->server->borrowed, read->ticket, &n->now))
         return false;
     give(x, &e->request, reply);
-    count_near_hits(x, 1);
+    count_near_hits(x, e->command, &e->request, 1);
     if (x->session->dialect == DIALECT_RESP)
         stats_count(&stats_of(x->worker->stats, e->command)->calls);
     return true;
@@ -460,7 +463,7 @@ struct slice near_find_part(struct exec *x, const struct command *c, const struc
     if (*tickets == 0 || !join_copies(&p, &n->reply) || find_tickets(&p) != *tickets)
         return none;
     renew_part(&p, holder);
-    count_near_hits(x, p.len);
+    count_near_hits(x, c, rq, p.len);
     *tickets = 0;
     return (struct slice){n->reply.data, n->reply.len};
 }
