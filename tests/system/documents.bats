@@ -196,6 +196,7 @@ plays()
 # bats test_tags=extended
 @test "the commands of docs/CLUSTER.md do what it says" { plays docs/CLUSTER.md; }
 @test "the commands of docs/DURABILITY.md do what it says" { plays docs/DURABILITY.md; }
+@test "the commands of docs/TEAMS.md do what it says" { plays docs/TEAMS.md; }
 @test "the commands of docs/FILTERS.md do what it says" { plays docs/FILTERS.md; }
 @test "the commands of docs/INSTALL.md do what it says" { plays docs/INSTALL.md; }
 # bats test_tags=extended
