@@ -20,6 +20,7 @@
 #include "server/nodes/control/control_inside.h"
 #include "server/nodes/remote/link/link.h"
 #include "server/nodes/standby/standby.h"
+#include "server/push/peer_streams.h"
 #include "server/push/push.h"
 #include "server/server.h"
 #include "server/store/eviction/policy.h"
@@ -201,6 +202,11 @@ static inline struct node node_start(unsigned setup)
 
 static inline void node_stop(struct node *n)
 {
+    /* The other node never answers, so do not wait until it has the end of its stream. */
+    node_tick(n);
+    if (n->server->peer_streams != NULL)
+        peer_streams_follow(n->server, &(struct view){.members = n->worker->routes.routes->view->members},
+                            NOBODY, clock_steady());
     server_stop(n->server, true);
     worker_run(n->worker);
     standby_stop(n->server);
