@@ -2,7 +2,7 @@
 
 #include "server/herd/protect.h"
 #include "server/store/eviction/moved.h"
-#include "server/store/write_times.h"
+#include "server/store/history/write_times.h"
 
 /* A key with a rule of herd-protect is a copy, even if clients fill it with `add` or a script. */
 static bool is_newer_lock(struct exec *x, struct store_edit *e, const struct delete_guard *guard)

@@ -44,7 +44,7 @@
 #include "server/request/unanswered.h"
 #include "server/sentinel/sentinel.h"
 #include "server/store/eviction/keep_full.h"
-#include "server/store/removal_log.h"
+#include "server/store/history/removal_log.h"
 #include "server/store/visits.h"
 
 enum {

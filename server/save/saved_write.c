@@ -28,7 +28,7 @@
 #include "server/store/eviction/keep_watch.h"
 #include "server/store/eviction/moved.h"
 #include "server/store/eviction/overdraft.h"
-#include "server/store/write_times.h"
+#include "server/store/history/write_times.h"
 
 enum {
     CHUNK_BYTES = 1 << 20, /* a single large item may make a chunk longer */

@@ -14,7 +14,7 @@
 #include "server/command/string/float.h"
 #include "server/herd/refresh.h"
 #include "server/store/eviction/sample_queue.h"
-#include "server/store/write_times.h"
+#include "server/store/history/write_times.h"
 
 /* ---- writing ---- */
 

@@ -4,7 +4,7 @@
 #include "server/core/login/memcache_auth.h"
 #include "server/command/memcache/binary_verbs.h"
 #include "server/command/memcache/memcache.h"
-#include "server/store/removal_log.h"
+#include "server/store/history/removal_log.h"
 
 enum {
     STORE_EXTRAS = 8, /* flags and expiry */

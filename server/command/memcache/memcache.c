@@ -13,7 +13,7 @@
 #include "server/command/memcache/memcache_edit.h"
 #include "server/herd/protect.h"
 #include "server/origin/old_values.h"
-#include "server/store/removal_log.h"
+#include "server/store/history/removal_log.h"
 
 /* ---- lines ---- */
 

@@ -11,7 +11,7 @@
 #include "server/base/racy.h"
 #include "server/command/fills/fills.h"
 #include "server/herd/refresh.h"
-#include "server/store/removal_log.h"
+#include "server/store/history/removal_log.h"
 
 enum {
     MS = 1000,

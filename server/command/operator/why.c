@@ -15,7 +15,7 @@
 #include "server/nodes/control/routes.h"
 #include "server/herd/prefix.h"
 #include "server/nodes/loss/losses.h"
-#include "server/store/removal_log.h"
+#include "server/store/history/removal_log.h"
 #include "server/store/eviction/moved.h"
 
 enum { TEXT_MAX = 300 };

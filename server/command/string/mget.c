@@ -1,7 +1,7 @@
 /* mget.c - MGET, which reads all its keys at one moment (atomic/one_moment.h). */
 #include "server/command/atomic/one_moment.h"
 #include "server/command/handlers.h"
-#include "server/command/held_reply.h"
+#include "server/command/atomic/held_reply.h"
 #include "server/command/pieces.h"
 #include "server/command/value.h"
 #include "server/core/hooks.h"

@@ -23,7 +23,7 @@
  *   COPY       like PUT
  *   UNCOPY     key
  *   PROLONG    key | 1 if it expires, or 0 | signed: time to live. After a 0, this is 0, or the age of a
- *              possible lock (store/write_times.h) whose COPY follows
+ *              possible lock (store/history/write_times.h) whose COPY follows
  *   NOTE       text, see nodes/locations/move_notes.h
  *
  *   head       bits of enum record_head | signed: time to live | cas | number of tags, and 8 bytes for each

@@ -4,7 +4,7 @@
 #include "server/core/hooks.h"
 #include "server/journal/core/journal_inside.h"
 #include "server/base/check.h"
-#include "server/store/write_times.h"
+#include "server/store/history/write_times.h"
 
 /* ---- copies ---- */
 

@@ -9,7 +9,7 @@
 #include "server/herd/lease.h"
 #include "server/store/eviction/overdraft.h"
 #include "server/store/eviction/moved.h"
-#include "server/store/write_times.h"
+#include "server/store/history/write_times.h"
 
 enum { FIXED = 14 };
 enum wire_item_flags {

@@ -22,7 +22,7 @@
 #include "server/push/park.h"
 #include "server/request/origin_reads.h"
 #include "server/request/origin_writes.h"
-#include "server/store/write_times.h"
+#include "server/store/history/write_times.h"
 
 enum { REPLY_KEPT = 64 * 1024 }; /* a larger reply buffer is freed after the call */
 

@@ -6,7 +6,8 @@
  * Rules:
  * 1. A write that replaces the value without a condition outdates it, like a delete.
  * 2. So does any other change of a string by a memcached client, and SET with XX or GET. But these spare all
- *    possible locks (store/write_times.h), because clients renew locks and count semaphores in this way.
+ *    possible locks (store/history/write_times.h), because clients renew locks and count semaphores in this
+ * way.
  * 3. Other writes of Redis clients outdate nothing. A queue, an index or a counter has more in it than any
  *    client could store again.
  * 4. The value stays if it equals the one that the client wanted to store.

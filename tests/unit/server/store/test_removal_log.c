@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "server/groups/groups.h"
-#include "server/store/removal_log.h"
+#include "server/store/history/removal_log.h"
 #include "server/store/store.h"
 #include "tests/unit/support/store_rig.h"
 

@@ -1,4 +1,4 @@
-#include "server/store/write_times.h"
+#include "server/store/history/write_times.h"
 
 #include "server/base/pages.h"
 #include "server/store/edit_inside.h"

@@ -1,4 +1,4 @@
-#include "server/command/held_reply.h"
+#include "server/command/atomic/held_reply.h"
 
 #include <stdlib.h>
 #include <sys/param.h>

@@ -1,4 +1,4 @@
-#include "server/store/removal_log.h"
+#include "server/store/history/removal_log.h"
 
 #include <stdio.h>
 
