@@ -11,10 +11,12 @@
 enum {
     BIG_FIRST = 16 * 1024,
     ROOM_AHEAD = 16,
-    EAGER_BYTES =
-        /* If a client has only announced the length of its request, the buffer gets at most this size, or
-         * twice the received bytes. */
-    1 << 20,
+    /* If a client has only announced the length of its request, the buffer gets at most this size, or twice
+     * the received bytes. */
+    EAGER_BYTES = 1 << 20,
+    /* Room for the words behind a long value, such as EX 600 NX. If the buffer had to double for them, it
+     * would be too large to become the value. */
+    TAIL_BYTES = 256,
 };
 
 struct window window_open(struct conn *c)
@@ -85,12 +87,13 @@ static bool keep_big(struct conn *c, const uint8_t *data, size_t len, size_t cap
 }
 
 /* Returns the buffer size for a request of `wanted` bytes, of which `len` have arrived. A client that sends
- * only thirty bytes, but announces half a gigabyte, must not cause the eviction of the whole cache. */
+ * only thirty bytes, but announces half a gigabyte, must not cause the eviction of the whole cache. If the
+ * buffer is cut short for this reason, its size is a multiple of EAGER_BYTES. */
 static size_t room_for(size_t len, size_t wanted)
 {
-    size_t most = len < EAGER_BYTES / 2 ? EAGER_BYTES : 2 * len;
+    size_t most = len < EAGER_BYTES ? EAGER_BYTES : 2 * len / EAGER_BYTES * EAGER_BYTES;
 
-    return wanted < most ? wanted : most;
+    return wanted <= most ? wanted + TAIL_BYTES : most;
 }
 
 /* The request continues in the blob in which it began. */
@@ -101,12 +104,13 @@ static bool keep_in_place(struct conn *c, size_t len, size_t wanted)
     c->big_len = len;
     if (len < capacity)
         return true;
-    /* Copying fifty megabytes would delay the other clients. So if the length is known, the request is copied
-     * only once, after the first megabyte, to a blob with space for all of it. If the length is unknown,
-     * because the request has many small words, it is copied a few times. */
-    bool known = wanted > len + 1;
-    struct blob *grown = known ? blob_grow(c->big, room_for(len, wanted), wanted)
-                               : blob_grow(c->big, 2 * capacity, ROOM_AHEAD * capacity);
+    /* Copying fifty megabytes would delay the other clients. So if the request consists mostly of one word,
+     * it is copied only once, after the first megabyte, to a blob with space for all of it. If it has many
+     * words, its length is unknown, and it is copied a few times. */
+    bool was_cut = capacity % EAGER_BYTES == 0;
+    bool is_one_word = wanted > len + 1 && (was_cut || wanted > 2 * capacity);
+    struct blob *grown = is_one_word ? blob_grow(c->big, room_for(len, wanted), wanted + TAIL_BYTES)
+                                     : blob_grow(c->big, 2 * capacity, ROOM_AHEAD * capacity);
     if (grown == NULL)
         return false;
     c->big = grown;

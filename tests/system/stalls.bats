@@ -21,6 +21,21 @@ append_100_bytes()
     is 1000600 cli STRLEN long
 }
 
+@test "SET does not copy a large value because options follow it" {
+    local size
+
+    start_node
+    for size in 600000 3000000; do
+        {
+            printf '*5\r\n$3\r\nSET\r\n$4\r\npage\r\n$%d\r\n' $size
+            head -c $size /dev/zero
+            printf '\r\n$2\r\nEX\r\n$3\r\n600\r\n'
+        } | cli --pipe
+        is $size cli STRLEN page
+        [ "$(info store_blobs)" -gt $((size + 50)) ] # the value is still in the buffer of its request
+    done
+}
+
 @test "CONFIG SET logs only real changes, and at most ten lines a second" {
     start_node
     is OK cli CONFIG SET hz 11
