@@ -53,25 +53,40 @@ bool score_read_bound(struct slice word, double *score, bool *without)
     return *end == '\0' && !isnan(*score);
 }
 
-/* Does the same as digits_of(), but only for numbers with a few decimals. If both whole numbers fit into a
- * double exactly, their quotient is the nearest double. No other text with DBL_DIG digits means the same
- * double. Returns 0 if the number has more decimals. */
-static int digits_of_short(double number, char digits[20], int *power)
+/* Does the same as digits_of() with exact integers, for a number that is not whole. It appends digits until
+ * the text, or the text with its last digit increased, is nearer to this double than to its neighbours.
+ * Returns 0 if the number is too small or too large for that. */
+static int digits_of_fraction(double number, char digits[20], int *power)
 {
-    static const double tens[] = {1e1, 1e2, 1e3, 1e4, 1e5, 1e6};
+    enum { POINT = 124 }; /* bits of a fraction. Ten times a fraction must fit into 128 bits */
+    const unsigned __int128 one = (unsigned __int128)1 << POINT;
+    int exponent, count = 0;
+    double mantissa = frexp(number, &exponent);
+    int shift = POINT - DBL_MANT_DIG + exponent;
 
-    for (int after = 1; after <= (int)(sizeof tens / sizeof *tens); after++) {
-        double scaled = number * tens[after - 1] + 0.5;
-        uint64_t whole = scaled < 1e15 ? (uint64_t)scaled : 0;
-        int count;
+    /* The lower neighbour of a power of two is nearer than the upper one. */
+    if (shift < 1 || shift >= POINT || mantissa == 0.5)
+        return 0;
+    unsigned __int128 rest = ((unsigned __int128)(uint64_t)(mantissa * 0x1p53) << shift) % one;
+    unsigned __int128 slack = (unsigned __int128)1 << (shift - 1); /* half of the distance to a neighbour */
 
-        if (whole == 0 || (double)whole / tens[after - 1] != number)
-            continue;
-        count = (int)u64_to_text((uint8_t *)digits, whole);
-        *power = count - 1 - after;
-        return count;
+    if (number >= 1)
+        count = (int)u64_to_text((uint8_t *)digits, (uint64_t)number);
+    *power = count - 1;
+    for (bool is_last = false; !is_last;) {
+        unsigned digit = (unsigned)(rest * 10 / one);
+
+        rest = rest * 10 % one;
+        slack *= 10;
+        is_last = rest < slack || one - rest < slack;
+        if (is_last)
+            digit += rest > one / 2 || (rest == one / 2 && digit % 2 == 1);
+        if (count == 0 && digit == 0)
+            --*power;
+        else
+            digits[count++] = (char)('0' + digit);
     }
-    return 0;
+    return count;
 }
 
 /* Finds the fewest digits that identify the double. Returns their number, and sets *power to the power of ten
@@ -79,7 +94,7 @@ static int digits_of_short(double number, char digits[20], int *power)
 static int digits_of(double number, char digits[20], int *power)
 {
     char text[SCORE_TEXT_MAX];
-    int count = digits_of_short(number, digits, power);
+    int count = digits_of_fraction(number, digits, power);
 
     if (count > 0)
         return count;
