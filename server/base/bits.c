@@ -3,8 +3,9 @@
 #include <endian.h>
 
 #include "server/base/racy.h"
+#include "server/base/vector.h"
 
-enum { WORD = 8 };
+enum { WORD = 8, BLOCK = sizeof(u64x4) };
 
 static uint64_t load_word(const uint8_t *from)
 {
@@ -16,34 +17,53 @@ static uint64_t load_word(const uint8_t *from)
 
 /* ---- counting ---- */
 
-static uint64_t count_words_slow(const uint8_t *bytes, size_t words)
+/* A full adder for each position: adds the bits of `a` and `b` to those of `sum`, and sets `carry`. Vectors
+ * are passed by address, because the calling convention for them differs between the clones. */
+[[gnu::always_inline]] static inline void add_bits(u64x4 *carry, u64x4 *sum, const u64x4 *a, const u64x4 *b)
 {
-    uint64_t n = 0;
+    u64x4 odd = *a ^ *b;
 
-    for (size_t i = 0; i < words; i++)
-        n += (uint64_t)__builtin_popcountll(load_word(bytes + i * WORD));
-    return n;
+    *carry = (*a & *b) | (odd & *sum);
+    *sum ^= odd;
 }
 
-#if defined(__x86_64__)
-/* Counts the bits with the special instruction POPCNT, which the oldest x86 processors do not have. */
-__attribute__((target("popcnt"))) static uint64_t count_words_popcnt(const uint8_t *bytes, size_t words)
+[[gnu::always_inline]] static inline void add_four_blocks(u64x4 *fours, u64x4 *twos, u64x4 *ones,
+                                                          const uint8_t *bytes)
 {
+    u64x4 a, b, c, d, first, second;
+
+    racy_read(&a, bytes, BLOCK);
+    racy_read(&b, bytes + BLOCK, BLOCK);
+    racy_read(&c, bytes + 2 * BLOCK, BLOCK);
+    racy_read(&d, bytes + 3 * BLOCK, BLOCK);
+    add_bits(&first, ones, &a, &b);
+    add_bits(&second, ones, &c, &d);
+    add_bits(fours, twos, &first, &second);
+}
+
+[[gnu::always_inline]] static inline uint64_t count_in_block(const u64x4 *block)
+{
+    return (uint64_t)(__builtin_popcountll((*block)[0]) + __builtin_popcountll((*block)[1]) +
+                      __builtin_popcountll((*block)[2]) + __builtin_popcountll((*block)[3]));
+}
+
+/* The method of Harley and Seal: eight blocks are added bit by bit, so only their carry has to be counted. */
+VECTOR_CLONES static uint64_t count_words(const uint8_t *bytes, size_t words)
+{
+    const uint8_t *end = bytes + words * WORD;
+    u64x4 ones = {}, twos = {}, fours = {}, eights, first, second;
     uint64_t n = 0;
 
-    for (size_t i = 0; i < words; i++)
-        n += (uint64_t)__builtin_popcountll(load_word(bytes + i * WORD));
+    for (; end - bytes >= 8 * BLOCK; bytes += 8 * BLOCK) {
+        add_four_blocks(&first, &twos, &ones, bytes);
+        add_four_blocks(&second, &twos, &ones, bytes + 4 * BLOCK);
+        add_bits(&eights, &fours, &first, &second);
+        n += count_in_block(&eights);
+    }
+    n = 8 * n + 4 * count_in_block(&fours) + 2 * count_in_block(&twos) + count_in_block(&ones);
+    for (; bytes < end; bytes += WORD)
+        n += (uint64_t)__builtin_popcountll(load_word(bytes));
     return n;
-}
-#endif
-
-static uint64_t count_words(const uint8_t *bytes, size_t words)
-{
-#if defined(__x86_64__)
-    if (__builtin_cpu_supports("popcnt"))
-        return count_words_popcnt(bytes, words);
-#endif
-    return count_words_slow(bytes, words);
 }
 
 static uint64_t count_in_byte(uint8_t byte)
@@ -114,32 +134,51 @@ int64_t bits_find(const uint8_t *bytes, uint64_t first, uint64_t last, bool set)
 
 /* ---- combining ---- */
 
-void bits_combine(enum bits_operation operation, uint8_t *into, const uint8_t *other, size_t n)
+/* Combines up to one block. */
+[[gnu::always_inline]] static inline void combine_block(enum bits_operation operation, uint8_t *into,
+                                                        const uint8_t *other, size_t n)
+{
+    u64x4 a = {}, b = {};
+
+    memcpy(&a, into, n);
+    memcpy(&b, other, n);
+    switch (operation) {
+    case BITS_AND: a &= b; break;
+    case BITS_OR: a |= b; break;
+    case BITS_XOR: a ^= b; break;
+    case BITS_AND_NOT: a &= ~b; break;
+    case BITS_NOT: a = ~b; break;
+    }
+    memcpy(into, &a, n);
+}
+
+[[gnu::always_inline]] static inline void combine_blocks(enum bits_operation operation, uint8_t *into,
+                                                         const uint8_t *other, size_t n)
+{
+    for (size_t at = 0; at < n; at += BLOCK)
+        combine_block(operation, into + at, other + at, BLOCK);
+}
+
+/* Each operation gets a loop of its own, without a branch. */
+VECTOR_CLONES static void combine_whole(enum bits_operation operation, uint8_t *into, const uint8_t *other,
+                                        size_t n)
 {
     switch (operation) {
-    case BITS_AND:
-        for (size_t i = 0; i < n; i++)
-            into[i] &= other[i];
-        return;
-    case BITS_OR:
-        for (size_t i = 0; i < n; i++)
-            into[i] |= other[i];
-        return;
-    case BITS_XOR:
-        for (size_t i = 0; i < n; i++)
-            into[i] ^= other[i];
-        return;
-    case BITS_AND_NOT:
-        for (size_t i = 0; i < n; i++)
-            into[i] &= (uint8_t)~other[i];
-        return;
+    case BITS_AND: combine_blocks(BITS_AND, into, other, n); return;
+    case BITS_OR: combine_blocks(BITS_OR, into, other, n); return;
+    case BITS_XOR: combine_blocks(BITS_XOR, into, other, n); return;
+    case BITS_AND_NOT: combine_blocks(BITS_AND_NOT, into, other, n); return;
+    case BITS_NOT: combine_blocks(BITS_NOT, into, other, n); return;
     }
 }
 
-void bits_invert(uint8_t *bytes, size_t n)
+void bits_combine(enum bits_operation operation, uint8_t *into, const uint8_t *other, size_t n)
 {
-    for (size_t i = 0; i < n; i++)
-        bytes[i] = (uint8_t)~bytes[i];
+    size_t whole = n - n % BLOCK;
+
+    combine_whole(operation, into, other, whole);
+    if (whole < n)
+        combine_block(operation, into + whole, other + whole, n - whole);
 }
 
 /* ---- numbers ---- */

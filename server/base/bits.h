@@ -16,10 +16,9 @@ uint64_t bits_count(const uint8_t *bytes, uint64_t first, uint64_t last);
  * none. */
 int64_t bits_find(const uint8_t *bytes, uint64_t first, uint64_t last, bool set);
 
-enum bits_operation { BITS_AND, BITS_OR, BITS_XOR, BITS_AND_NOT };
-/* Combines n bytes: into = into OP other. */
+enum bits_operation { BITS_AND, BITS_OR, BITS_XOR, BITS_AND_NOT, BITS_NOT };
+/* Combines n bytes: into = into OP other, or into = NOT other. Both may be the same bytes. */
 void bits_combine(enum bits_operation operation, uint8_t *into, const uint8_t *other, size_t n);
-void bits_invert(uint8_t *bytes, size_t n);
 
 /* Returns the `width` bits (1 to 64) from position `at` as an unsigned number. The first bit becomes the
  * highest one. Bits behind the end of the `len` bytes are 0. */

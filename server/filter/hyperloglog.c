@@ -3,6 +3,8 @@
 #include <endian.h>
 #include <math.h>
 
+#include "server/base/vector.h"
+
 enum {
     SPARSE = 1,
     INDEX_BITS = 14,
@@ -75,14 +77,33 @@ static uint8_t dense_get(const uint8_t *registers, uint32_t index)
     return two >> (bit % 8) & 63;
 }
 
-static void dense_unpack(const uint8_t *from, uint8_t to[HLL_REGISTERS])
+/* Sixteen registers have twelve bytes. A vector also takes the four bytes before them, which always exist,
+ * unlike those behind them. */
+VECTOR_CLONES static void dense_merge(uint8_t *restrict registers, const uint8_t *restrict dense)
 {
-    for (uint32_t i = 0; i < HLL_REGISTERS; i += 4, from += 3) {
-        uint32_t four = from[0] | (uint32_t)from[1] << 8 | (uint32_t)from[2] << 16;
+    for (uint32_t i = 0; i < HLL_REGISTERS; i += sizeof(u8x16), dense += 12) {
+        u8x16 bytes;
 
-        four =
-            htole32((four & 0x3f) | (four << 2 & 0x3f00) | (four << 4 & 0x3f0000) | (four << 6 & 0x3f000000));
-        memcpy(to + i, &four, sizeof four);
+        memcpy(&bytes, dense - 4, sizeof bytes);
+        u32x4 four = (u32x4)__builtin_shufflevector(bytes, bytes, 4, 5, 6, 6, 7, 8, 9, 9, 10, 11, 12, 12, 13,
+                                                    14, 15, 15);
+        bytes =
+            (u8x16)((four & 0x3f) | (four << 2 & 0x3f00) | (four << 4 & 0x3f0000) | (four << 6 & 0x3f000000));
+        for (uint32_t k = 0; k < sizeof bytes; k++)
+            registers[i + k] = bytes[k] > registers[i + k] ? bytes[k] : registers[i + k];
+    }
+}
+
+VECTOR_CLONES static void dense_pack(uint8_t *dense, const uint8_t *registers)
+{
+    for (uint32_t i = 0; i < HLL_REGISTERS; i += sizeof(u32x4), dense += 12) {
+        u32x4 four;
+
+        memcpy(&four, registers + i, sizeof four);
+        u8x16 bytes =
+            (u8x16)((four & 0x3f) | (four >> 2 & 0xfc0) | (four >> 4 & 0x3f000) | (four >> 6 & 0xfc0000));
+        bytes = __builtin_shufflevector(bytes, bytes, 0, 1, 2, 4, 5, 6, 8, 9, 10, 12, 13, 14, 15, 15, 15, 15);
+        memcpy(dense, &bytes, 12);
     }
 }
 
@@ -148,11 +169,7 @@ bool hll_merge(uint8_t registers[HLL_REGISTERS], struct slice value)
     struct run run;
 
     if (hll_is_dense(value)) {
-        uint8_t theirs[HLL_REGISTERS];
-
-        dense_unpack(at, theirs);
-        for (uint32_t i = 0; i < HLL_REGISTERS; i++)
-            registers[i] = theirs[i] > registers[i] ? theirs[i] : registers[i];
+        dense_merge(registers, at);
         return true;
     }
     for (; at < end; at += run.bytes, index += run.len) {
@@ -171,10 +188,7 @@ void hll_become_dense(uint8_t *value, size_t *len)
     if (value[4] != SPARSE)
         return;
     (void)hll_merge(registers, (struct slice){value, *len});
-    memset(value + HLL_HEAD, 0, HLL_DENSE - HLL_HEAD);
-    for (uint32_t i = 0; i < HLL_REGISTERS; i++)
-        if (registers[i] > 0)
-            dense_set(value + HLL_HEAD, i, registers[i]);
+    dense_pack(value + HLL_HEAD, registers);
     value[4] = 0;
     *len = HLL_DENSE;
 }
@@ -245,6 +259,20 @@ enum hll_change hll_raise(uint8_t *value, size_t *len, uint32_t index, uint8_t l
     if (value[4] == SPARSE && least > VALUE_MAX)
         hll_become_dense(value, len);
     return value[4] == SPARSE ? raise_sparse(value, len, index, least) : raise_dense(value, index, least);
+}
+
+void hll_raise_all(uint8_t *value, size_t *len, uint8_t registers[HLL_REGISTERS])
+{
+    /* The bytes of a sparse value depend on the order of its changes, so they are made one by one, as in
+     * Redis. */
+    for (uint32_t i = 0; i < HLL_REGISTERS && value[4] == SPARSE; i++)
+        if (registers[i] > 0)
+            (void)hll_raise(value, len, i, registers[i]);
+    if (value[4] != SPARSE) {
+        dense_merge(registers, value + HLL_HEAD);
+        dense_pack(value + HLL_HEAD, registers);
+    }
+    value[15] |= OUT_OF_DATE;
 }
 
 /* ---- estimates ---- */

@@ -34,6 +34,8 @@ enum hll_change { HLL_DAMAGED = -1, HLL_SAME, HLL_CHANGED };
  * have. hll_raise() sets a register to at least this value. */
 uint8_t hll_place(struct slice element, uint32_t *index);
 enum hll_change hll_raise(uint8_t *value, size_t *len, uint32_t index, uint8_t least);
+/* Does the same for all registers. It may change `registers`. */
+void hll_raise_all(uint8_t *value, size_t *len, uint8_t registers[HLL_REGISTERS]);
 
 /* Copies each register of `value` that is higher. Returns false if `value` is damaged. */
 bool hll_merge(uint8_t registers[HLL_REGISTERS], struct slice value);

@@ -266,15 +266,17 @@ static bool combine(struct combination *c, enum bits_operation operation, struct
 {
     size_t overlap;
 
-    if (value.len > c->len && !widen(c, value.len))
-        return false;
     if (!c->begun) {
+        if (value.len > 0 && (c->blob = blob_new(value.len)) == NULL)
+            return false;
         if (value.len > 0)
             memcpy(c->blob->data, value.data, value.len);
-        c->zeros_from = value.len;
+        c->len = c->zeros_from = value.len;
         c->begun = true;
         return true;
     }
+    if (value.len > c->len && !widen(c, value.len))
+        return false;
     if (operation != BITS_AND && value.len > c->zeros_from)
         c->zeros_from = value.len;
     overlap = value.len < c->zeros_from ? value.len : c->zeros_from;
@@ -404,7 +406,7 @@ void cmd_bitop(struct exec *x, struct request *rq)
         struct key key = exec_key(x, rq, 2);
 
         if (bitop == OP_NOT && c.len > 0)
-            bits_invert(c.blob->data, c.len);
+            bits_combine(BITS_NOT, c.blob->data, c.blob->data, c.len);
         status = store_combination(x, &key, &c);
     }
     blob_unpin(&c.blob);

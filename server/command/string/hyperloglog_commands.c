@@ -132,17 +132,11 @@ static void count_one(struct exec *x, const struct key *key)
         reply_damaged(x);
 }
 
-void cmd_pfcount(struct exec *x, struct request *rq)
+static void count_several(struct exec *x, const struct request *rq)
 {
     uint8_t registers[HLL_REGISTERS] = {0};
     bool ignored = false;
 
-    if (rq->argc == 2) {
-        struct key key = exec_key(x, rq, 1);
-
-        count_one(x, &key);
-        return;
-    }
     for (uint32_t i = 1; i < rq->argc; i++) {
         struct key key = exec_key(x, rq, i);
 
@@ -150,6 +144,16 @@ void cmd_pfcount(struct exec *x, struct request *rq)
             return;
     }
     reply_integer(x, (int64_t)hll_estimate(registers));
+}
+
+void cmd_pfcount(struct exec *x, struct request *rq)
+{
+    struct key key = exec_key(x, rq, 1);
+
+    if (rq->argc == 2)
+        count_one(x, &key);
+    else
+        count_several(x, rq);
 }
 
 /* This command runs alone (CMD_EXCLUSIVE), so no other client can change the keys between reading and
@@ -178,10 +182,7 @@ void cmd_pfmerge(struct exec *x, struct request *rq)
     len = copy_out(&edit, bytes);
     if (dense)
         hll_become_dense(bytes, &len);
-    for (uint32_t i = 0; i < HLL_REGISTERS; i++)
-        if (registers[i] > 0)
-            (void)hll_raise(bytes, &len, i, registers[i]);
-    bytes[15] |= 0x80;
+    hll_raise_all(bytes, &len, registers);
     status = put_back(&edit, bytes, len);
     store_edit_end(&edit);
     reply_stored(x, status);

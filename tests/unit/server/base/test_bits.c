@@ -113,8 +113,32 @@ static void bytes_are_combined_one_by_one(void **state)
     assert_memory_equal(into, "\xff\x3c\x00", 3);
     bits_combine(BITS_XOR, into, other, 3);
     assert_memory_equal(into, "\x00\x00\x55", 3);
-    bits_invert(into, 2);
+    bits_combine(BITS_NOT, into, into, 2);
     assert_memory_equal(into, "\xff\xff\x55", 3);
+}
+
+static void long_strings_are_counted_and_combined(void **state)
+{
+    (void)state;
+    for (size_t len = 1; len < 1200; len++) {
+        uint8_t *a = malloc(len), *b = malloc(len), *expected = malloc(len);
+        enum bits_operation operation = roll(BITS_NOT + 1);
+        uint64_t count = 0;
+
+        for (size_t i = 0; i < len; i++) {
+            int x = a[i] = len % 7 == 0 ? 255 : (uint8_t)roll(256), y = b[i] = (uint8_t)roll(256);
+
+            expected[i] = (uint8_t)(int[]){x & y, x | y, x ^ y, x & ~y, ~y}[operation];
+        }
+        for (size_t at = 0; at < 8 * len; at++)
+            count += bit_of(a, at);
+        assert_int_equal(bits_count(a, 0, 8 * len - 1), count);
+        bits_combine(operation, a, b, len);
+        assert_memory_equal(a, expected, len);
+        free(a);
+        free(b);
+        free(expected);
+    }
 }
 
 int main(void)
@@ -124,6 +148,7 @@ int main(void)
         cmocka_unit_test(numbers_are_read_and_written_anywhere),
         cmocka_unit_test(signs_are_extended),
         cmocka_unit_test(bytes_are_combined_one_by_one),
+        cmocka_unit_test(long_strings_are_counted_and_combined),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
