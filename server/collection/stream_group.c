@@ -1,5 +1,7 @@
 #include "server/collection/stream_group.h"
 
+#include <math.h>
+
 #include "server/base/check.h"
 #include "server/collection/stream_inside.h"
 
@@ -101,9 +103,32 @@ void stream_group_remove(uint8_t *image, struct stream_group *g)
 
 /* ---- consumers ---- */
 
+/* Returns a link from which the search for a name can begin. The table has the consumers in no particular
+ * order. Among a sample of sqrt(n) of them, the nearest one before the name is about sqrt(n) links away. */
+static uint32_t *link_before(uint8_t *image, struct stream_group *g, struct slice name)
+{
+    enum { FEW = 16 };
+    struct stream_consumer *best = NULL;
+
+    if (g->consumers_len <= FEW)
+        return &g->consumers;
+    const uint32_t *table = piece_look(image, g->table);
+    /* The step is odd, so that it does not follow a pattern of the names, such as one name for each core. */
+    uint32_t step = (uint32_t)sqrt(g->consumers_len) | 1;
+
+    for (uint32_t number = 0; number < g->table_len; number += step) {
+        struct stream_consumer *c = piece_at(image, table[number]);
+
+        if (table[number] != 0 && stream_names_compare(stream_consumer_name(c), name) < 0 &&
+            (best == NULL || stream_names_compare(stream_consumer_name(best), stream_consumer_name(c)) < 0))
+            best = c;
+    }
+    return best != NULL ? &best->next : &g->consumers;
+}
+
 static uint32_t *consumer_link(uint8_t *image, struct stream_group *g, struct slice name, int *order)
 {
-    uint32_t *link = &g->consumers;
+    uint32_t *link = link_before(image, g, name);
 
     *order = 1;
     while (*link != 0 &&
@@ -141,7 +166,7 @@ static bool free_number(uint8_t *image, struct stream_group *g, uint32_t *number
     struct heap *heap = &stream_head(image)->heap;
     uint32_t *table = g->table != 0 ? piece_at(image, g->table) : NULL, wider;
 
-    for (*number = 0; *number < g->table_len; ++*number)
+    for (*number = g->consumers_len < g->table_len ? 0 : g->table_len; *number < g->table_len; ++*number)
         if (table[*number] == 0)
             return true;
     if (g->table != 0 && (g->table_len + 1) * sizeof *table <= heap_room(image, g->table))
@@ -237,6 +262,48 @@ struct stream_pending *stream_rows_next(uint8_t *image, const struct stream_grou
     while (at->piece < g->rows.len && at->row >= rows_at(image, g, at->piece)->count)
         *at = (struct stream_rows){at->piece + 1, 0};
     return at->piece < g->rows.len ? row_at(rows_at(image, g, at->piece), at->row++) : NULL;
+}
+
+struct stream_own_rows stream_own_rows_from(const uint8_t *image, const struct stream_group *g,
+                                            const struct stream_consumer *c, struct stream_id id)
+{
+    return (struct stream_own_rows){.at = stream_rows_from(image, g, id),
+                                    .consumer = c->number,
+                                    .left = c->pending,
+                                    .counted_from = g->rows.len};
+}
+
+/* Returns the first row of a consumer from `row` on, or the number of rows. */
+static uint32_t row_of_consumer(struct stream_rows_piece *r, uint32_t row, uint32_t consumer)
+{
+    while (row < r->count && row_at(r, row)->consumer != consumer)
+        row++;
+    return row;
+}
+
+/* The entries of a consumer that works are the newest ones, and those of a stuck one are the oldest. So for
+ * each piece that is searched in vain, one more piece at the end is counted. Once these have all remaining
+ * rows of the consumer, the pieces between are skipped. */
+struct stream_pending *stream_own_rows_next(uint8_t *image, const struct stream_group *g,
+                                            struct stream_own_rows *own)
+{
+    while (own->left > 0 && own->at.piece < g->rows.len) {
+        struct stream_rows_piece *r = rows_at(image, g, own->at.piece);
+
+        if ((own->at.row = row_of_consumer(r, own->at.row, own->consumer)) < r->count) {
+            own->left--;
+            return row_at(r, own->at.row++);
+        }
+        own->at = (struct stream_rows){own->at.piece + 1, 0};
+        if (own->at.piece >= own->counted_from)
+            continue;
+        r = rows_at(image, g, --own->counted_from);
+        for (uint32_t row = 0; row < r->count; row++)
+            own->counted += row_at(r, row)->consumer == own->consumer;
+        if (own->counted == own->left)
+            own->at.piece = own->counted_from;
+    }
+    return NULL;
 }
 
 struct stream_pending *stream_pending_find(uint8_t *image, const struct stream_group *g, struct stream_id id)

@@ -108,6 +108,17 @@ struct stream_rows stream_rows_last(const uint8_t *image, const struct stream_gr
 /* Returns the next pending entry, or NULL at the end. */
 struct stream_pending *stream_rows_next(uint8_t *image, const struct stream_group *group,
                                         struct stream_rows *at);
+/* The same for the pending entries that name one consumer. No row may be added or removed between the calls.
+ */
+struct stream_own_rows {
+    struct stream_rows at;
+    uint32_t consumer, left;        /* its number, and how many of its rows were not returned */
+    uint32_t counted_from, counted; /* the pieces from this one on have so many of its rows */
+};
+struct stream_own_rows stream_own_rows_from(const uint8_t *image, const struct stream_group *group,
+                                            const struct stream_consumer *consumer, struct stream_id id);
+struct stream_pending *stream_own_rows_next(uint8_t *image, const struct stream_group *group,
+                                            struct stream_own_rows *own);
 struct stream_pending *stream_pending_find(uint8_t *image, const struct stream_group *group,
                                            struct stream_id id);
 /* Assigns an entry to a consumer, and returns its row. The row is new, or belonged to another consumer.

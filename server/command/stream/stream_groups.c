@@ -319,19 +319,24 @@ static bool read_pending(struct exec *x, const struct request *rq, struct pendin
 static void reply_pending(struct exec *x, uint8_t *image, const struct stream_group *g,
                           const struct pending_words *p)
 {
+    const struct stream_consumer *only =
+        p->consumer != NULL ? stream_consumer_find(image, g, *p->consumer) : NULL;
+    struct stream_own_rows own = {}; /* a consumer that does not exist has no rows */
     struct stream_rows at = stream_rows_from(image, g, p->range[0]);
     size_t mark = reply_array_open(x);
     const struct stream_pending *row;
     int64_t count = 0;
 
-    while (count < p->count && (row = stream_rows_next(image, g, &at)) != NULL) {
+    if (only != NULL)
+        own = stream_own_rows_from(image, g, only, p->range[0]);
+    while (count < p->count && (row = p->consumer != NULL ? stream_own_rows_next(image, g, &own)
+                                                          : stream_rows_next(image, g, &at)) != NULL) {
         const struct stream_consumer *c = stream_consumer_at(image, g, row->consumer);
         bool released = stream_pending_is_released(image, g, row);
 
         if (stream_id_compare(stream_id_kept(row->id), p->range[1]) > 0)
             break;
-        if ((!released && idle_of(x, row) < p->idle_ms) ||
-            (p->consumer != NULL && (released || !slice_equals(stream_consumer_name(c), *p->consumer))))
+        if (released ? p->consumer != NULL : idle_of(x, row) < p->idle_ms)
             continue;
         reply_array(x, 4);
         reply_stream_id(x, stream_id_kept(row->id));

@@ -232,15 +232,14 @@ static bool may_read_groups(struct exec *x, const struct request *rq, const stru
 static void reply_history(struct exec *x, struct group_member *m, struct stream_id id, uint64_t most)
 {
     size_t mark = reply_array_open(x);
-    struct stream_rows at;
+    struct stream_own_rows own;
     struct stream_pending *row;
     uint64_t count = 0;
 
     if (stream_id_up(&id)) {
-        at = stream_rows_from(m->w->image, m->group, id);
-        while (count < most && (row = stream_rows_next(m->w->image, m->group, &at)) != NULL) {
-            if (row->consumer != m->consumer->number ||
-                stream_pending_is_released(m->w->image, m->group, row))
+        own = stream_own_rows_from(m->w->image, m->group, m->consumer, id);
+        while (count < most && (row = stream_own_rows_next(m->w->image, m->group, &own)) != NULL) {
+            if (stream_pending_is_released(m->w->image, m->group, row))
                 continue;
             count++;
             if (reply_stream_one(x, m->w->image, stream_id_kept(row->id))) {

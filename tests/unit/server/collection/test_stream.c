@@ -421,6 +421,66 @@ static void a_short_stream_of_constant_length_is_rarely_copied(void **state)
     }
 }
 
+static void each_of_many_consumers_is_found(void **state)
+{
+    enum { NAMES = 700 };
+    bool exists[NAMES] = {};
+
+    (void)state;
+    begin(1);
+    for (unsigned i = 0; i < 20000; i++) {
+        uint32_t number = roll(NAMES);
+        uint8_t text[20];
+        struct slice name = {text, number == 0 ? 0 : u64_to_text(text, number)};
+        struct stream_consumer *c = stream_consumer_find(image, group(), name);
+
+        assert_int_equal(c != NULL, exists[number]);
+        if (c != NULL) {
+            assert_true(slice_equals(stream_consumer_name(c), name));
+            stream_consumer_remove(image, group(), c);
+        }
+        while (c == NULL && stream_consumer_add(image, group(), name) == NULL)
+            grow(stream_consumer_wants(image, group(), name));
+        exists[number] = c == NULL;
+    }
+    assert_int_not_equal(stream_copy_size(image, stream_look(image)->heap.size), 0); /* it checks the order */
+    end();
+}
+
+static void assert_own_rows(const struct stream_consumer *c, struct stream_id from)
+{
+    struct stream_own_rows own = stream_own_rows_from(image, group(), c, from);
+    struct stream_rows all = stream_rows_from(image, group(), from);
+
+    for (struct stream_pending *row; (row = stream_rows_next(image, group(), &all)) != NULL;)
+        if (row->consumer == c->number)
+            assert_ptr_equal(stream_own_rows_next(image, group(), &own), row);
+    assert_null(stream_own_rows_next(image, group(), &own));
+}
+
+static void a_consumer_finds_its_few_entries_among_many(void **state)
+{
+    enum { ROWS = 2000 };
+
+    (void)state;
+    for (uint64_t seed = 1; seed <= 100; seed++) {
+        begin(seed * UINT64_C(0x9e3779b97f4a7c15));
+        for (int i = 0; i < CONSUMERS; i++)
+            consumer(i);
+        for (uint64_t ms = 1; ms <= ROWS; ms++) {
+            int to = roll(200) == 0 ? (int)roll(CONSUMERS) : 0;
+
+            while (stream_pending_give(image, group(), (struct stream_id){ms, 0}, consumer(to)) == NULL)
+                grow(stream_pending_wants(image, group()));
+        }
+        for (int i = 0; i < CONSUMERS; i++) {
+            assert_own_rows(consumer(i), (struct stream_id){0, 0});
+            assert_own_rows(consumer(i), (struct stream_id){roll(ROWS + 10), 0});
+        }
+        end();
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -428,6 +488,8 @@ int main(void)
         cmocka_unit_test(damaged_images_are_refused_or_harmless),
         cmocka_unit_test(small_entries_need_little_memory),
         cmocka_unit_test(a_short_stream_of_constant_length_is_rarely_copied),
+        cmocka_unit_test(each_of_many_consumers_is_found),
+        cmocka_unit_test(a_consumer_finds_its_few_entries_among_many),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
