@@ -297,12 +297,20 @@ size_t blocked_pops_holds(const struct session *session, size_t *blobs)
 
 /* ---- writing ---- */
 
+static thread_local bool is_sparing;
+
+void blocked_pops_spare(bool spares)
+{
+    is_sparing = spares;
+}
+
 void blocked_pops_written(struct server *server, struct exec *by, const struct key *key)
 {
     struct blocked_pops *t = table_of(server);
     struct blocked_queue *q;
 
-    if (by == NULL || atomic_load_explicit(&t->marks[key->hash % MARKS], memory_order_relaxed) == 0)
+    if (by == NULL || atomic_load_explicit(&t->marks[key->hash % MARKS], memory_order_relaxed) == 0 ||
+        is_sparing)
         return;
     LOCKED(&t->lock);
     if ((q = find(t, key)) != NULL) {

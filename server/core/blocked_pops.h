@@ -82,6 +82,9 @@ size_t blocked_pops_holds(const struct session *session, size_t *blobs);
 /* Call this after a write to a key. If requests wait for it, `by` will execute them after its current
  * request, because by->turn_bytes is set to 0. May be called under the lock of the key's shard. */
 void blocked_pops_written(struct server *server, struct exec *by, const struct key *key);
+/* While `spares` is true, blocked_pops_written() ignores the writes of this thread. This is for changes that
+ * cannot end a wait, because each request that waits for a stream would be tried after them. */
+void blocked_pops_spare(bool spares);
 /* Call this after a key has expired or was evicted. Wakes the requests that expect a stream there, because
  * XREADGROUP ends with an error if its consumer group is gone. May be called under the lock of the key's
  * shard. */

@@ -236,3 +236,7 @@ claims()
     claims "${PORTS[0]}"
     claims "${PORTS[1]}"
 }
+
+@test "XACK and an XREADGROUP without new entries do not try the requests of waiting consumers" {
+    python3 -B "$BATS_TEST_DIRNAME/blocking/many_waiters.py"
+}

@@ -86,9 +86,10 @@ static void look_once_more(struct exec *x, const struct request *rq, const struc
 {
     for (uint32_t i = 0; i < keys_count(w->keys); i++) {
         struct key key = exec_key(x, rq, keys_word(w->keys, i));
+        /* This takes the lock of the shard. So a writer has either finished, or will see that we wait. */
+        enum collection_kind kind = kind_at(x, &key);
 
-        /* a client that only reads may also need to know that the key was removed */
-        if (!w->in_turn || kind_at(x, &key) == w->kind)
+        if (w->has_news != NULL ? w->has_news(x, &x->session->pop->request, i, w->wish) : kind == w->kind)
             blocked_pops_written(x->server, x, &key);
     }
 }

@@ -24,6 +24,8 @@ struct waiting {
     /* For a request that time alone can make ready, otherwise NULL. Returns how long it has nothing to take
      * if its keys do not change. */
     span (*time_to_look)(struct exec *x, const struct request *rq, const void *wish);
+    /* For a stream, otherwise NULL. Returns true if the request would get an answer from its i-th key. */
+    bool (*has_news)(struct exec *x, const struct request *rq, uint32_t i, const void *wish);
     const void *wish;
 };
 /* Calls waiting->take() while no other worker changes the keys. Also returns true if the request was refused

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "protocol/resp.h"
+#include "server/core/blocked_pops.h"
 #include "server/command/handlers.h"
 #include "server/command/stream/stream_consumer.h"
 
@@ -243,7 +244,9 @@ void cmd_xack(struct exec *x, struct request *rq)
     for (uint32_t i = 3; i < rq->argc && g != NULL; i++)
         removed += parse_stream_id(rq->argv[i], 0, &id) && stream_drop_pending(&w, g, id);
     w.changed = removed > 0;
+    blocked_pops_spare(true);
     stream_close(&w, NULL);
+    blocked_pops_spare(false);
     reply_integer(x, removed);
 }
 

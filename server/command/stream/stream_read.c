@@ -1,6 +1,7 @@
 /* stream_read.c - XREAD and XREADGROUP: read the entries after an ID, or wait for new ones. */
 #include <stdlib.h>
 
+#include "server/core/blocked_pops.h"
 #include "server/command/collection/blocking.h"
 #include "server/command/handlers.h"
 #include "server/command/stream/stream_idle.h"
@@ -335,7 +336,9 @@ static uint32_t read_group(struct exec *x, const struct request *rq, const struc
         some = give_new(x, &m, w) > 0;
     else if (parse_stream_id(word, 0, &id))
         reply_history(x, &m, id, w->count);
+    blocked_pops_spare(!some && writing.status == STORE_OK); /* then only the consumer has changed */
     *status = member_close(&m);
+    blocked_pops_spare(false);
     if (some && m.is_stored)
         return 1;
     out_rollback(x->out, mark);
@@ -408,12 +411,32 @@ static span time_to_claim(struct exec *x, const struct request *rq, const void *
     return (span){(int64_t)least};
 }
 
+static bool has_news(struct exec *x, const struct request *rq, uint32_t i, const void *arg)
+{
+    const struct wish *w = arg;
+    struct key key = exec_key(x, rq, w->first + i);
+    struct stream_id id;
+    struct reading r;
+    bool has;
+
+    if (w->has_group)
+        return wait_ms(x, &key, w) == 0;
+    if (reading_retry(x, &key, COLLECTION_STREAM, &r) != ACCESS_FOUND)
+        return false;
+    has =
+        !parse_stream_id(id_of(rq, w, i), 0, &id) || stream_id_compare(stream_end_id(r.image, true), id) > 0;
+    reading_close(&r);
+    return has;
+}
+
 static void read_or_wait(struct exec *x, const struct request *rq, bool of_group)
 {
     struct request settled = {0};
     struct wish w;
-    struct waiting waiting = {
-        .kind = COLLECTION_STREAM, .take = of_group ? read_groups : read_streams, .wish = &w};
+    struct waiting waiting = {.kind = COLLECTION_STREAM,
+                              .take = of_group ? read_groups : read_streams,
+                              .has_news = has_news,
+                              .wish = &w};
 
     if (!read_wish(x, rq, of_group, &w))
         return;
