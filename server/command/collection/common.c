@@ -1,42 +1,52 @@
 /* common.c - counts the members that several sets have in common, without creating the intersection. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "server/collection/entry.h"
+#include "server/collection/hashed.h"
 #include "server/command/collection/access.h"
 #include "server/command/collection/members.h"
 
 /* Members that may be in all sets. They are stored one after the other, in the format of entry.h. */
 struct candidates {
-    uint8_t *names;
+    struct out names;
     uint32_t count;
     bool all; /* the list contains all members of the first set */
 };
 
-/* Copies up to `most` members of a set. Returns false if there is no memory. */
+static void add_candidate(void *arg, struct slice member, struct slice)
+{
+    struct candidates *c = arg;
+    uint8_t *to = out_room(&c->names, piece_size(member.len));
+
+    if (to != NULL)
+        out_commit(&c->names, piece_put(to, member));
+    c->count++;
+}
+
+/* Copies about `most` members of a set. Returns false if there is no memory. If they are a small part of it,
+ * they come in the order of their hashes: two sets may have only their newest members in common. */
 static bool gather(const struct reading *r, uint32_t most, struct candidates *c)
 {
     struct slice member, value;
-    size_t bytes = 0;
+    uint64_t cursor = 0;
     uint32_t at = 0;
-    uint8_t *to;
 
-    for (c->count = 0; c->count < most && reading_next(r, &at, &member, &value); c->count++)
-        bytes += piece_size(member.len);
-    if ((to = c->names = malloc(bytes + 1)) == NULL)
-        return false;
-    at = 0;
-    for (uint32_t i = 0; i < c->count && reading_next(r, &at, &member, &value); i++)
-        to = piece_put(to, member);
-    c->all = c->count < most;
-    return true;
+    if (collection_is_hashed(r->image) && most < collection_count(r->image) / 16) {
+        while ((cursor = hashed_scan(r->image, cursor, add_candidate, c)) != 0 && c->count < most)
+            ;
+    } else {
+        while (c->count < most && reading_next(r, &at, &member, &value))
+            add_candidate(c, member, value);
+    }
+    c->all = c->count == collection_count(r->image);
+    return !c->names.failed;
 }
 
 /* Removes the members that another set does not have. Keeps at most `most` members. */
 static void keep(const struct reading *r, uint32_t most, struct candidates *c)
 {
-    const uint8_t *at = c->names;
-    uint8_t *to = c->names;
+    const uint8_t *at = c->names.data;
+    uint8_t *to = c->names.data;
     uint32_t kept = 0;
 
     for (uint32_t i = 0; i < c->count && kept < most; i++) {
@@ -68,7 +78,7 @@ static bool count_some(struct exec *x, const struct request *rq, struct key_word
         struct reading r;
 
         if (reading_reopen(x, &key, kind, &r) == ACCESS_REFUSED) {
-            free(c.names);
+            out_free(&c.names);
             return false;
         }
         if (n > 0)
@@ -78,7 +88,7 @@ static bool count_some(struct exec *x, const struct request *rq, struct key_word
         reading_close(&r);
         i = i == keys.last ? keys.first : i + 1;
     }
-    free(c.names);
+    out_free(&c.names);
     *count = c.count < most ? c.count : most;
     *all = c.all;
     if (!well)
@@ -89,7 +99,7 @@ static bool count_some(struct exec *x, const struct request *rq, struct key_word
 void reply_common_count(struct exec *x, const struct request *rq, struct key_words keys,
                         enum collection_kind kind, uint32_t smallest, int64_t limit)
 {
-    enum { BEGIN = 64, MORE = 8 };
+    enum { BEGIN = 4, MORE = 8 };
     uint32_t most = limit > 0 && limit < UINT32_MAX ? (uint32_t)limit : UINT32_MAX, count = 0;
     uint64_t first = most == UINT32_MAX ? most : (uint64_t)most + BEGIN;
     bool all = false;
