@@ -264,10 +264,14 @@ static size_t entry_cost(uint8_t kind, struct slice member, struct slice value, 
            entry_size(member, value, collection_has_values(kind));
 }
 
-/* If `orders` is false, there is no tree yet, because order_all() will build it later. Then only new members
- * are added, and known ones do not change. */
-static inline __attribute__((always_inline)) enum hashed_set
-set(uint8_t *image, struct slice member, struct slice value, double moment, bool orders)
+static void note_flags(struct hashed *h, struct slice member, struct slice value, bool timed)
+{
+    /* Other threads may read this byte without a lock. */
+    racy_store8(&h->head.flags,
+                collection_flags_with(&h->head, member, value, h->count) | (timed ? COLLECTION_TIMED : 0));
+}
+
+enum hashed_set hashed_set_until(uint8_t *image, struct slice member, struct slice value, double moment)
 {
     struct hashed *h = head_of(image);
     bool has_values = collection_has_values(h->head.kind), timed = moment != HASHED_NEVER;
@@ -275,7 +279,7 @@ set(uint8_t *image, struct slice member, struct slice value, double moment, bool
     uint32_t old, place = find(image, hash, member, &old), piece = old, next = 0;
     size_t size = entry_cost(h->head.kind, member, value, moment);
 
-    if (old != 0 && (!has_values || !orders))
+    if (old != 0 && !has_values)
         return HASHED_KNOWN;
     if (old == 0 || timed != has_moment(image, old) || !may_stay(image, old, size))
         piece = heap_take(image, &h->heap, size);
@@ -294,20 +298,13 @@ set(uint8_t *image, struct slice member, struct slice value, double moment, bool
         if (old != 0)
             heap_give(image, &h->heap, old);
     }
-    if (orders && piece != old && is_in_order(image, piece))
+    if (piece != old && is_in_order(image, piece))
         h->order = order_add(image, h->order, piece);
     h->count += old == 0;
-    /* Other threads may read this byte without a lock. */
-    racy_store8(&h->head.flags,
-                collection_flags_with(&h->head, member, value, h->count) | (timed ? COLLECTION_TIMED : 0));
+    note_flags(h, member, value, timed);
     for (unsigned i = 0; i < 2 && h->count > h->buckets; i++)
         add_bucket(image);
     return old == 0 ? HASHED_NEW : HASHED_KNOWN;
-}
-
-enum hashed_set hashed_set_until(uint8_t *image, struct slice member, struct slice value, double moment)
-{
-    return set(image, member, value, moment, true);
 }
 
 enum hashed_set hashed_set(uint8_t *image, struct slice member, struct slice value)
@@ -387,6 +384,99 @@ void hashed_scrub(uint8_t *image)
         heap_scrub_rest(image, at, (size_t)(value.data + value.len - image) - at - HEAP_OVERHEAD);
 }
 
+/* ---- filling it at once ---- */
+
+bool hashed_append(uint8_t *image, struct slice member, struct slice value, double moment)
+{
+    struct hashed *h = head_of(image);
+    uint32_t piece = heap_take(image, &h->heap, entry_cost(h->head.kind, member, value, moment));
+
+    if (piece == 0)
+        return false;
+    *word(image, piece + LINK) = moment != HASHED_NEVER ? HAS_MOMENT : 0;
+    put_entry(image + bytes_of(image, piece), member, value, collection_has_values(h->head.kind), moment);
+    h->count++;
+    note_flags(h, member, value, moment != HASHED_NEVER);
+    return true;
+}
+
+/* Returns how much of the heap the missing segments up to this bucket need. */
+static size_t cost_up_to(const struct hashed *h, uint32_t bucket)
+{
+    size_t cost = 0;
+    uint32_t index;
+
+    for (unsigned s = segment_of(bucket, &index); s < HASHED_SEGMENTS && h->segments[s] == 0; s--)
+        cost += heap_cost(4 + 4 * (size_t)segment_buckets(s));
+    return cost;
+}
+
+size_t hashed_index_wants(const uint8_t *image)
+{
+    const struct hashed *h = look_at(image);
+    size_t cost = cost_up_to(h, h->count - 1), room = heap_loose_end(image, &h->heap), size = h->heap.size;
+
+    if (cost > room)
+        size += cost - room + HEAP_PIECE_MIN;
+    return size <= SIZE_MAX_OF_IMAGE ? size : 0;
+}
+
+bool hashed_index(uint8_t *image, uint32_t *at)
+{
+    enum { BATCH = 16 }; /* the buckets of so many entries are loaded from memory together */
+    struct hashed *h = head_of(image);
+    struct {
+        struct slice member;
+        uint64_t hash;
+        uint32_t piece;
+    } batch[BATCH];
+    unsigned count;
+
+    for (uint32_t before = 0; h->buckets < h->count && h->buckets != before; add_bucket(image))
+        before = h->buckets;
+    do {
+        struct slice value;
+        uint32_t known;
+
+        for (count = 0; count < BATCH; count++) {
+            batch[count].piece = *at;
+            if (!hashed_next(image, &batch[count].piece, &batch[count].member, &value))
+                break;
+            *at = batch[count].piece;
+            batch[count].hash = hash_of(h, batch[count].member);
+            __builtin_prefetch(image + place_of_bucket(h, bucket_of(h, batch[count].hash)));
+        }
+        for (unsigned i = 0; i < count; i++) {
+            name(image, find(image, batch[i].hash, batch[i].member, &known), batch[i].piece);
+            if (known != 0)
+                return false;
+        }
+    } while (count == BATCH);
+    return true;
+}
+
+bool hashed_order_all(uint8_t *image)
+{
+    struct hashed *h = head_of(image);
+    struct slice member, value;
+    struct order_entry *entries;
+    uint32_t at = 0, count = 0;
+
+    if (image[0] != COLLECTION_SORTED && (image[1] & COLLECTION_TIMED) == 0)
+        return true;
+    if ((entries = malloc((h->count + h->count / 2) * sizeof *entries)) == NULL)
+        return false;
+    while (hashed_next(image, &at, &member, &value)) {
+        if (is_in_order(image, at)) {
+            entry_get(image + bytes_of(image, at), &member, &value, true);
+            entries[count++] = (struct order_entry){score_of(value), at};
+        }
+    }
+    h->order = order_build(image, entries, count);
+    free(entries);
+    return true;
+}
+
 /* ---- its length ---- */
 
 size_t hashed_wants(const uint8_t *image, struct slice member, struct slice value, double moment)
@@ -404,11 +494,8 @@ size_t hashed_wants(const uint8_t *image, struct slice member, struct slice valu
 size_t hashed_room(const uint8_t *image, uint32_t more)
 {
     const struct hashed *h = look_at(image);
-    size_t room = heap_loose_end(image, &h->heap), taken = 0;
-    uint32_t index;
+    size_t room = heap_loose_end(image, &h->heap), taken = cost_up_to(h, h->buckets + more);
 
-    for (unsigned s = segment_of(h->buckets + more, &index); s < HASHED_SEGMENTS && h->segments[s] == 0; s--)
-        taken += heap_cost(4 + 4 * (size_t)segment_buckets(s));
     return room > taken ? room - taken : 0;
 }
 
@@ -677,30 +764,6 @@ static int next_said(const uint8_t *from, size_t len, uint32_t *at, struct said 
     return 1;
 }
 
-/* Builds the tree of an image whose entries are not in order yet. Returns false if there is not enough
- * memory. */
-static bool order_all(uint8_t *image)
-{
-    struct hashed *h = head_of(image);
-    struct slice member, value;
-    struct order_entry *entries;
-    uint32_t at = 0, count = 0;
-
-    if (image[0] != COLLECTION_SORTED && (image[1] & COLLECTION_TIMED) == 0)
-        return true;
-    if ((entries = malloc(h->count * sizeof *entries)) == NULL)
-        return false;
-    while (hashed_next(image, &at, &member, &value)) {
-        if (is_in_order(image, at)) {
-            entry_get(image + bytes_of(image, at), &member, &value, true);
-            entries[count++] = (struct order_entry){score_of(value), at};
-        }
-    }
-    h->order = order_build(image, entries, count);
-    free(entries);
-    return true;
-}
-
 static bool may_be_one(const uint8_t *from, size_t len)
 {
     return len > PACKED_MAX && len <= SIZE_MAX_OF_IMAGE && len % 4 == 0 && collection_is_kind(from[0]) &&
@@ -749,16 +812,16 @@ size_t hashed_size_of(const uint8_t *from, size_t len)
 bool hashed_take_over(uint8_t *to, size_t size, const uint8_t *from, size_t len, double ahead,
                       struct spent_pages *spent)
 {
-    uint32_t at = 0, copied = sizeof(struct hashed);
+    uint32_t at = 0, indexed = 0, copied = sizeof(struct hashed);
     struct said said;
 
     hashed_make(to, size, from[0], from[1], hashed_seed(from));
     for (; next_said(from, len, &at, &said) > 0; copied = at) {
-        if (set(to, said.member, said.value, said.moment + ahead, false) != HASHED_NEW)
+        if (!hashed_append(to, said.member, said.value, said.moment + ahead))
             return false;
         spent_pages_add(spent, (struct slice){from + copied, at - copied});
     }
-    return order_all(to);
+    return hashed_index(to, &indexed) && hashed_order_all(to);
 }
 
 void hashed_check(const uint8_t *image)

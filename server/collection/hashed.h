@@ -56,6 +56,19 @@ enum { HASHED_MOMENT_COST = 24 }; /* the most bytes that a time of expiry needs 
 enum hashed_set hashed_set_until(uint8_t *image, struct slice member, struct slice value, double moment);
 bool hashed_remove(uint8_t *image, struct slice member);
 
+/* These functions fill a new image at once. No member may be removed or replaced meanwhile, so that the
+ * entries lie in the order in which they were added. hashed_append()       adds an entry, but not to the
+ * index or the tree. Returns false if the image must be made longer, to at least hashed_wants()
+ * hashed_index_wants()  returns the length that the image needs for its index, which may be the present one,
+ *                       or 0 if this exceeds the limit
+ * hashed_index()        adds the entries behind *at to the index, and moves *at. Begin with 0. Returns false
+ * if a member exists twice hashed_order_all()    builds the tree. Returns false if there is not enough memory
+ */
+bool hashed_append(uint8_t *image, struct slice member, struct slice value, double moment);
+size_t hashed_index_wants(const uint8_t *image);
+bool hashed_index(uint8_t *image, uint32_t *at);
+bool hashed_order_all(uint8_t *image);
+
 /* Returns an image length that is enough to add this member. It is always longer than the current length.
  * Returns 0 if this exceeds the limit. */
 size_t hashed_wants(const uint8_t *image, struct slice member, struct slice value, double moment);

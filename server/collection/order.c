@@ -1,7 +1,5 @@
 #include "server/collection/order.h"
 
-#include <stdlib.h>
-
 #include "server/base/check.h"
 #include "server/collection/entry.h"
 
@@ -128,19 +126,44 @@ uint32_t order_add(uint8_t *image, uint32_t root, uint32_t piece)
     return add(image, root, piece, &place);
 }
 
-/* The image whose entries this thread is sorting. */
-static thread_local const uint8_t *sorted_image;
-
-static int compare_entries(const void *one, const void *other)
+int order_compare_bytes(struct slice a, struct slice b)
 {
-    const struct order_entry *a = one, *b = other;
-    struct sorted_place x, y;
+    return slice_compare(&a, &b);
+}
+
+static inline bool comes_first(const struct order_entry *a, const struct order_entry *b, const uint8_t *base,
+                               int (*compare_members)(struct slice a, struct slice b))
+{
+    struct slice one, other;
 
     if (a->score != b->score)
-        return a->score < b->score ? -1 : 1;
-    x = place_of(sorted_image, a->piece);
-    y = place_of(sorted_image, b->piece);
-    return slice_compare(&x.member, &y.member);
+        return a->score < b->score;
+    piece_get(base + a->piece, &one);
+    piece_get(base + b->piece, &other);
+    return compare_members(one, other) < 0;
+}
+
+/* A merge sort. qsort() takes several times as long, because it calls a function for each comparison. */
+void order_sort(struct order_entry *entries, uint32_t count, struct order_entry *spare, const uint8_t *base,
+                int (*compare_members)(struct slice a, struct slice b))
+{
+    uint32_t half = count / 2;
+    const struct order_entry *left = spare, *right = entries + half, *end = entries + count;
+
+    if (half > 1)
+        order_sort(entries, half, spare, base, compare_members);
+    if (count > 2)
+        order_sort(entries + half, count - half, spare, base, compare_members);
+    if (half == 0 || !comes_first(right, right - 1, base, compare_members))
+        return;
+    memcpy(spare, entries, half * sizeof *entries);
+    while (left < spare + half) {
+        bool takes_right = right < end && comes_first(right, left, base, compare_members);
+
+        *entries++ = *(takes_right ? right : left);
+        right += takes_right;
+        left += !takes_right;
+    }
 }
 
 static uint32_t build(uint8_t *image, const struct order_entry *entries, uint32_t count)
@@ -158,8 +181,7 @@ static uint32_t build(uint8_t *image, const struct order_entry *entries, uint32_
 
 uint32_t order_build(uint8_t *image, struct order_entry *entries, uint32_t count)
 {
-    sorted_image = image;
-    qsort(entries, count, sizeof *entries, compare_entries);
+    order_sort(entries, count, entries + count, image + ENTRY, order_compare_bytes);
     return build(image, entries, count);
 }
 

@@ -21,12 +21,27 @@ uint32_t order_add(uint8_t *image, uint32_t root, uint32_t piece);
 uint32_t order_remove(uint8_t *image, uint32_t root, uint32_t piece);
 /* Moves an entry to the place for its new score. Call it before the score in the entry changes. */
 uint32_t order_move(uint8_t *image, uint32_t root, uint32_t piece, double score);
-/* Builds the tree of many entries at once, which is much faster than adding them one by one. Sorts the array
- * in place. */
+/* For sorting entries of any layout. `piece` is the offset of an entry, counted from some `base`. */
 struct order_entry {
     double score;
     uint32_t piece;
 };
+/* Sorts by the scores, and then by the members, whose bytes (entry.h) begin at base + piece. `spare` has room
+ * for half of the entries. If they are in order already, this takes linear time. */
+void order_sort(struct order_entry *entries, uint32_t count, struct order_entry *spare, const uint8_t *base,
+                int (*compare_members)(struct slice a, struct slice b));
+int order_compare_bytes(struct slice a, struct slice b);
+/* Returns a score by which integers can be sorted. Large ones may get the same score, so
+ * collection_compare_integers() must decide between them. */
+static inline double order_score_of_integer(struct slice integer)
+{
+    int64_t number = 0;
+
+    (void)slice_to_i64(integer, &number);
+    return (double)number;
+}
+/* Builds the tree of many entries at once, which is much faster than adding them one by one. Sorts the array
+ * in place, and needs room for half as many entries behind it. */
 uint32_t order_build(uint8_t *image, struct order_entry *entries, uint32_t count);
 /* Corrects the links after an entry was moved in the heap. The bytes of the entry are already at `to`. */
 uint32_t order_moved(uint8_t *image, uint32_t root, uint32_t from, uint32_t to);

@@ -2,6 +2,7 @@
 
 #include "server/collection/hashed.h"
 #include "server/collection/field_ttls.h"
+#include "server/collection/order.h"
 #include "server/collection/packed_member.h"
 #include "server/collection/sorted.h"
 
@@ -94,6 +95,49 @@ bool packed_remove(uint8_t *run, size_t *len, struct slice member)
     head.packed_count--;
     memcpy(run, &head, sizeof head);
     return true;
+}
+
+bool packed_append(uint8_t *run, size_t *len, struct slice member, struct slice value)
+{
+    struct collection_head head = collection_head(run);
+    int64_t number;
+    struct slice short_value = head.kind == COLLECTION_HASH ? value_shorten(value, &number) : value;
+    size_t size = member_size(member, short_value, head.kind);
+
+    if (*len + size > PACKED_MAX || head.packed_count == PACKED_COUNT_MAX)
+        return false;
+    member_put(run + *len, member, short_value, head.kind);
+    *len += size;
+    head.flags = collection_flags_with(&head, member, value, ++head.packed_count);
+    memcpy(run, &head, sizeof head);
+    return true;
+}
+
+void packed_sort(uint8_t *run, uint32_t count)
+{
+    struct order_entry entries[PACKED_COUNT_MAX], spare[PACKED_COUNT_MAX / 2];
+    bool has_scores = run[0] == COLLECTION_SORTED;
+    uint8_t unsorted[PACKED_MAX], *to = run + PACKED_HEAD;
+    const uint8_t *at = to;
+    struct slice member, value;
+
+    if (count < 2)
+        return;
+    for (uint32_t i = 0; i < count; i++) {
+        entries[i].piece = (uint32_t)(at - run);
+        at = entry_get(at, &member, &value, has_scores);
+        entries[i].score = has_scores ? score_of(value) : order_score_of_integer(member);
+    }
+    order_sort(entries, count, spare, run, has_scores ? order_compare_bytes : collection_compare_integers);
+    memcpy(unsorted, run, (size_t)(at - run));
+    for (uint32_t i = 0; i < count; i++) {
+        size_t size;
+
+        at = unsorted + entries[i].piece;
+        size = (size_t)(entry_get(at, &member, &value, has_scores) - at);
+        memcpy(to, at, size);
+        to += size;
+    }
 }
 
 size_t packed_from_hashed(uint8_t *run, const uint8_t *image)

@@ -19,6 +19,12 @@ enum packed_set packed_set(uint8_t *run, size_t *len, struct slice member, struc
 /* Returns false if the member does not exist. */
 bool packed_remove(uint8_t *run, size_t *len, struct slice member);
 
+/* For filling a collection at once. packed_append() adds a new member at the end, even if it belongs
+ * elsewhere, and returns false if there is no room. packed_sort() then puts the first `count` members in
+ * order. In a set, these must be integers. */
+bool packed_append(uint8_t *run, size_t *len, struct slice member, struct slice value);
+void packed_sort(uint8_t *run, uint32_t count);
+
 /* Writes all members of a large collection into a small one, and returns its length. hashed_is_small() must
  * have returned true. */
 size_t packed_from_hashed(uint8_t *run, const uint8_t *image);

@@ -422,3 +422,9 @@ read_slowly()
     eventually redis-cli -p "$redis" PING
     python3 -B "$BATS_TEST_DIRNAME/collections/kinds.py" "$PORT" "$redis"
 }
+
+@test "collections that are built at once are like those that grow one by one" {
+    needs python3
+    start_node
+    python3 -B "$BATS_TEST_DIRNAME/collections/at_once.py" "$PORT"
+}

@@ -374,8 +374,7 @@ bool writing_make(struct writing *w, size_t size)
     return true;
 }
 
-/* Moves a collection from `run` into a large image with an index, because `run` is full. */
-bool writing_become_hashed(struct writing *w, struct slice member, struct slice value)
+bool writing_make_hashed(struct writing *w, struct slice member, struct slice value)
 {
     uint32_t count = collection_count(w->run), at = 0;
     size_t len = w->len,
@@ -385,10 +384,21 @@ bool writing_become_hashed(struct writing *w, struct slice member, struct slice 
     /* some numbers were stored in a short form, and become longer texts again */
     while (collection_next(w->run, len, &at, &m, &v))
         bytes += entry_size(m, v, collection_has_values(w->kind));
-    at = 0;
     if (!writing_make(w, hashed_size(w->kind, bytes, count + 1)))
         return false;
     hashed_make(w->image, w->len, w->kind, w->run[1], w->seed);
+    return true;
+}
+
+/* Moves a collection from `run` into a large image with an index, because `run` is full. */
+bool writing_become_hashed(struct writing *w, struct slice member, struct slice value)
+{
+    size_t len = w->len;
+    struct slice m, v;
+    uint32_t at = 0;
+
+    if (!writing_make_hashed(w, member, value))
+        return false;
     for (uint32_t i = 0; collection_next(w->run, len, &at, &m, &v); i++)
         CHECK(hashed_set_until(w->image, m, v, w->timed ? w->moments[i] : HASHED_NEVER) == HASHED_NEW);
     return true;

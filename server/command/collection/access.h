@@ -191,6 +191,8 @@ static inline bool writing_find(const struct writing *w, struct slice member, st
  * change was refused. Then there may be no image any more. */
 bool writing_make(struct writing *w, size_t size);
 bool writing_lengthen(struct writing *w, size_t size);
+/* Makes an empty large image with room for the members in `run`, and for this one. */
+bool writing_make_hashed(struct writing *w, struct slice member, struct slice value);
 /* Call this before adding the arguments from `first` on, so that all of them are refused or none. Makes room
  * for them, which the store may refuse. If one is refused later because the collection would become too
  * large, writing_close() restores the present state. For lists, push() in list_commands.c does the rest. */

@@ -1,10 +1,10 @@
 /* algebra.c - SUNION, SINTER, SDIFF and similar commands: the union, intersection and difference of sets.
  *
  * The sets are locked and read one after the other. They are claimed, so nobody changes them meanwhile. */
-#include <stdlib.h>
-
 #include "server/core/command.h"
-#include "server/command/collection/access.h"
+#include "server/collection/entry.h"
+#include "server/collection/order.h"
+#include "server/command/collection/building.h"
 #include "server/command/collection/long_reply.h"
 #include "server/command/collection/members.h"
 #include "server/command/handlers.h"
@@ -13,21 +13,20 @@ enum { ORDERED_MAX = 512 }; /* redis sorts the integers of a set with at most th
 
 static const struct slice nothing = {NULL, 0};
 
-static int compare(const void *a, const void *b)
-{
-    return collection_compare_integers(*(const struct slice *)a, *(const struct slice *)b);
-}
-
 static void reply_ordered(struct exec *x, const uint8_t *image, size_t len)
 {
-    struct slice value, members[ORDERED_MAX];
+    struct order_entry entries[ORDERED_MAX], spare[ORDERED_MAX / 2];
+    struct slice member, value;
     uint32_t at = 0, n = 0;
 
-    while (n < ORDERED_MAX && collection_next(image, len, &at, &members[n], &value))
-        n++;
-    qsort(members, n, sizeof members[0], compare);
-    for (uint32_t i = 0; i < n; i++)
-        reply_bulk(x, members[i]);
+    while (n < ORDERED_MAX && collection_next(image, len, &at, &member, &value))
+        entries[n++] =
+            (struct order_entry){order_score_of_integer(member), (uint32_t)(member.data - image) - 1};
+    order_sort(entries, n, spare, image, collection_compare_integers);
+    for (uint32_t i = 0; i < n; i++) {
+        piece_get(image + entries[i].piece, &member);
+        reply_bulk(x, member);
+    }
 }
 
 static bool reply_some_members(struct exec *x, void *rest, size_t most)
@@ -66,13 +65,59 @@ static bool is_well(struct writing *w)
     return reply_collection_refused(w->x, w->status);
 }
 
-static void add_all(struct writing *w, const struct reading *r)
+static uint32_t count_of(const struct writing *w)
 {
+    return w->image != NULL ? collection_count(w->image) : 0;
+}
+
+static void add_all(struct building *b, const struct reading *r)
+{
+    bool is_first = b->w->image == NULL;
     struct slice member, value;
     uint32_t at = 0;
 
-    while (w->status == STORE_OK && collection_next(r->image, r->len, &at, &member, &value))
-        writing_set(w, member, nothing);
+    building_index(b);
+    while (b->w->status == STORE_OK && collection_next(r->image, r->len, &at, &member, &value))
+        if (is_first || building_find(b, member) == NULL)
+            building_add(b, member, nothing);
+}
+
+static void copy_all(struct writing *w, const struct reading *r)
+{
+    struct building b;
+
+    building_begin(&b, w);
+    add_all(&b, r);
+    building_end(&b);
+}
+
+/* Returns true if a copy of the set would have its members in the same order. It would sort the integers at
+ * the beginning, as long as it is small. */
+static bool is_like_its_copy(const struct reading *r)
+{
+    struct slice member, value;
+    int64_t last = INT64_MIN, number;
+    uint32_t at = 0;
+
+    for (uint32_t n = 0; n < PACKED_COUNT_MAX && collection_next(r->image, r->len, &at, &member, &value) &&
+                         slice_to_i64(member, &number);
+         n++, last = number)
+        if (number < last)
+            return false;
+    return true;
+}
+
+/* Like copy_all(), for a set that only keep() will read. */
+static void share_all(struct writing *w, const struct reading *r)
+{
+    if (!is_like_its_copy(r)) {
+        copy_all(w, r);
+        return;
+    }
+    if ((w->made = reading_blob(r)) != NULL)
+        blob_pin(w->made);
+    w->image = w->made != NULL ? (uint8_t *)(uintptr_t)r->image : memcpy(w->run, r->image, r->len);
+    w->len = r->len;
 }
 
 static void remove_all(struct writing *w, const struct reading *r)
@@ -89,34 +134,35 @@ static void keep(struct writing *w, const struct reading *r, bool those_in_it)
 {
     struct slice member, value;
     struct writing kept;
+    struct building b;
     uint32_t at = 0;
 
     writing_begin(w->x, COLLECTION_SET, w->seed, &kept);
+    building_begin(&b, &kept);
     while (kept.status == STORE_OK && w->image != NULL &&
            collection_next(w->image, w->len, &at, &member, &value))
         if (reading_find(r, member, NULL) == those_in_it)
-            writing_set(&kept, member, nothing);
+            building_add(&b, member, nothing);
+    building_end(&b);
     writing_become(w, &kept);
-}
-
-static uint32_t count_of(const struct writing *w)
-{
-    return w->image != NULL ? collection_count(w->image) : 0;
 }
 
 static bool unite(struct exec *x, const struct request *rq, struct key_words keys, struct writing *w)
 {
+    struct building b;
     struct reading r;
 
+    building_begin(&b, w);
     for (uint32_t i = keys.first; i <= keys.last; i++) {
         struct key key = exec_key(x, rq, i);
 
         if (reading_open(x, &key, COLLECTION_SET, &r) == ACCESS_REFUSED)
             return false;
         if (r.image != NULL)
-            add_all(w, &r);
+            add_all(&b, &r);
         reading_close(&r);
     }
+    building_end(&b);
     return is_well(w);
 }
 
@@ -130,10 +176,10 @@ static bool subtract(struct exec *x, const struct request *rq, struct key_words 
         if (reading_open(x, &key, COLLECTION_SET, &r) == ACCESS_REFUSED)
             return false;
         if (r.image != NULL && i == keys.first)
-            add_all(w, &r);
+            copy_all(w, &r);
         else if (r.image != NULL && collection_count(r.image) <= count_of(w))
             remove_all(w, &r);
-        else if (r.image != NULL)
+        else if (r.image != NULL && w->status == STORE_OK)
             keep(w, &r, false);
         reading_close(&r);
     }
@@ -172,13 +218,13 @@ static bool intersect(struct exec *x, const struct request *rq, struct key_words
 
     if (refused || word == 0)
         return !refused;
-    for (uint32_t n = 0, i = word; n <= keys.last - keys.first; n++) {
+    for (uint32_t n = 0, i = word; n <= keys.last - keys.first && w->status == STORE_OK; n++) {
         struct key key = exec_key(x, rq, i);
 
         if (reading_reopen(x, &key, COLLECTION_SET, &r) == ACCESS_REFUSED)
             return false;
         if (r.image != NULL && n == 0)
-            add_all(w, &r);
+            (keys.first == keys.last ? copy_all : share_all)(w, &r);
         else
             keep(w, &r, true);
         reading_close(&r);

@@ -4,6 +4,7 @@
 #include "server/command/admission/admission.h"
 #include "server/command/collection/access.h"
 #include "server/command/collection/ahead.h"
+#include "server/command/collection/building.h"
 #include "server/command/collection/draw.h"
 #include "server/command/collection/members.h"
 #include "server/command/collection/scan.h"
@@ -11,16 +12,37 @@
 
 /* ---- writing ---- */
 
+/* Fills a new set with the members from argument 2 on. Stops when it has become large, because a builder then
+ * no longer finds repeated members. Returns the next argument. */
+static uint32_t begin_set(struct writing *w, const struct request *rq)
+{
+    struct building b;
+    uint32_t i = 2;
+
+    building_begin(&b, w);
+    for (; i < rq->argc && building_is_small(&b) && w->status == STORE_OK; i++)
+        if (building_find(&b, rq->argv[i]) == NULL)
+            building_add(&b, rq->argv[i], (struct slice){NULL, 0});
+    building_end(&b);
+    return i;
+}
+
 void cmd_sadd(struct exec *x, struct request *rq)
 {
+    enum { FEW = 16 }; /* searching so many members is as fast as hashing them */
     int64_t added = 0;
+    uint32_t i = 2;
     struct writing w;
 
     load_ahead(x, rq, 2, 1);
     if (writing_open_first(x, rq, COLLECTION_SET, &w) == ACCESS_REFUSED)
         return;
     writing_all_or_none(&w, rq, 2);
-    for (uint32_t i = 2; i < rq->argc && w.status == STORE_OK; i++)
+    if (w.image == NULL && rq->argc - i > FEW) {
+        i = begin_set(&w, rq);
+        added = collection_count(w.image);
+    }
+    for (; i < rq->argc && w.status == STORE_OK; i++)
         added += writing_set(&w, rq->argv[i], (struct slice){NULL, 0}) == WRITING_NEW;
     reply_collection_count(x, writing_close(&w), added);
 }

@@ -5,6 +5,7 @@
 
 #include "server/core/command.h"
 #include "server/collection/sorted.h"
+#include "server/command/collection/building.h"
 #include "server/command/collection/members.h"
 #include "server/command/collection/ranks.h"
 #include "server/command/collection/score.h"
@@ -56,71 +57,81 @@ static double put_together(enum together how, double a, double b)
     return a;
 }
 
-static void set_score(struct writing *w, struct slice member, double score)
+static void add_scored(struct building *b, struct slice member, double score)
 {
-    writing_set(w, member, (struct slice){(const uint8_t *)&score, sizeof score});
+    building_add(b, member, (struct slice){(const uint8_t *)&score, sizeof score});
 }
 
 /* ---- members ---- */
 
-static void add_all(const struct combining *c, struct writing *w, const struct reading *r, double weight)
+static void add_all(const struct combining *c, struct building *b, const struct reading *r, double weight)
 {
-    struct slice member, value, known;
+    bool is_first = b->w->image == NULL;
+    struct slice member, value;
     uint32_t at = 0;
 
-    while (w->status == STORE_OK && collection_next(r->image, r->len, &at, &member, &value)) {
+    building_index(b);
+    while (b->w->status == STORE_OK && collection_next(r->image, r->len, &at, &member, &value)) {
+        uint8_t *known = is_first ? NULL : building_find(b, member);
         double score = weighed(c, r, value, weight);
 
-        if (writing_find(w, member, &known))
-            score = put_together(c->together, score_of(known), score);
-        set_score(w, member, score);
+        if (known == NULL) {
+            add_scored(b, member, score);
+        } else {
+            score = put_together(c->together, score_of((struct slice){known, sizeof score}), score);
+            memcpy(known, &score, sizeof score);
+        }
     }
 }
 
-/* Keeps only the members that are also in the other set, or only those that are not. */
-static void keep(const struct combining *c, struct writing *w, const struct reading *r, double weight)
+/* Begins again with the members that are also in the other set, or with those that are not. */
+static void keep(const struct combining *c, struct building *b, const struct reading *r, double weight)
 {
+    struct writing *w = b->w, before;
     struct slice member, value, other;
-    struct writing kept;
     uint32_t at = 0;
 
-    writing_begin(w->x, COLLECTION_SORTED, w->seed, &kept);
-    while (kept.status == STORE_OK && w->image != NULL &&
-           collection_next(w->image, w->len, &at, &member, &value)) {
+    writing_begin(w->x, COLLECTION_SORTED, w->seed, &before);
+    writing_become(&before, w);
+    writing_begin(before.x, COLLECTION_SORTED, before.seed, w);
+    building_begin(b, w);
+    while (w->status == STORE_OK && before.image != NULL &&
+           collection_next(before.image, before.len, &at, &member, &value)) {
         bool both = reading_find(r, member, &other);
 
         if (both && c->operation == INTERSECT)
-            set_score(&kept, member,
-                      put_together(c->together, score_of(value), weighed(c, r, other, weight)));
+            add_scored(b, member, put_together(c->together, score_of(value), weighed(c, r, other, weight)));
         else if (!both && c->operation == SUBTRACT)
-            writing_set(&kept, member, value);
+            building_add(b, member, value);
     }
-    writing_become(w, &kept);
+    writing_forget(&before);
 }
 
 /* Returns false if it has replied with an error. */
 static bool combine(const struct combining *c, uint32_t smallest, struct writing *w)
 {
     uint32_t i = c->operation == INTERSECT ? smallest : c->keys.first;
+    struct building b;
 
     if (i == 0) /* one of the sets does not exist, so the intersection is empty */
         return true;
+    building_begin(&b, w);
     for (uint32_t n = 0; n < keys_count(c->keys) && w->status == STORE_OK; n++) {
         struct key key = exec_key(c->x, c->rq, i);
         struct reading r;
 
         if (reading_reopen(c->x, &key, COLLECTION_SCORED, &r) == ACCESS_REFUSED)
             return false;
-        if (c->operation != UNITE && n > 0)
-            keep(c, w, &r, weight_of(c, i));
-        else if (r.image != NULL)
-            add_all(c, w, &r, weight_of(c, i));
+        if (c->operation == UNITE || n == 0) {
+            if (r.image != NULL)
+                add_all(c, &b, &r, weight_of(c, i));
+        } else if (r.image != NULL || c->operation == INTERSECT) {
+            keep(c, &b, &r, weight_of(c, i));
+        }
         reading_close(&r);
         i = i == c->keys.last ? c->keys.first : i + 1;
     }
-    if (w->status != STORE_OK)
-        reply_collection_refused(c->x, w->status);
-    return w->status == STORE_OK;
+    return building_end(&b) || reply_collection_refused(c->x, w->status);
 }
 
 /* ---- parsing the request ---- */

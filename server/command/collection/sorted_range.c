@@ -3,6 +3,7 @@
  * Each range is first converted into a range of ranks (sorted.h). So the rest of the code is the same for
  * all. */
 #include "server/collection/sorted.h"
+#include "server/command/collection/building.h"
 #include "server/command/collection/access.h"
 #include "server/command/collection/long_reply.h"
 #include "server/command/collection/ranks.h"
@@ -159,17 +160,26 @@ void store_and_count(struct writing *w, const struct key *to)
     reply_collection_count(x, status, count);
 }
 
-/* Copies the members of a range to `w`. */
-static void store_ranks(struct writing *w, const struct reading *r, uint32_t rank, uint32_t count, bool back)
+static void copy_ranks(struct building *b, struct slice image, uint32_t rank, uint32_t count, bool back)
 {
     struct slice member, value;
     struct sorted_walk walk;
 
     if (count == 0)
         return;
-    sorted_walk_begin(&walk, r->image, r->len, rank, back);
-    for (; count > 0 && w->status == STORE_OK && sorted_walk_next(&walk, &member, &value); count--)
-        writing_set(w, member, value);
+    sorted_walk_begin(&walk, image.data, image.len, rank, back);
+    for (; count > 0 && b->w->status == STORE_OK && sorted_walk_next(&walk, &member, &value); count--)
+        building_add(b, member, value);
+}
+
+/* Copies the members of a range to `w`. */
+static void store_ranks(struct writing *w, const struct reading *r, uint32_t rank, uint32_t count, bool back)
+{
+    struct building b;
+
+    building_begin(&b, w);
+    copy_ranks(&b, (struct slice){r->image, r->len}, rank, count, back);
+    building_end(&b);
 }
 
 struct showing {
@@ -363,25 +373,21 @@ void cmd_zrevrank(struct exec *x, struct request *rq)
 static void remove_ranks(struct writing *w, uint32_t first, uint32_t count)
 {
     uint32_t all = w->image != NULL ? collection_count(w->image) : 0;
-    const uint8_t *before = w->image;
-    size_t len = w->len;
-    struct slice member, value;
-    struct sorted_walk walk;
+    struct slice before = {w->image, w->len}, member, value;
+    struct building b;
 
-    if (before == w->run || count <= all / 2) {
+    if (w->image == w->run || count <= all / 2) {
         for (; count > 0; count--) {
             sorted_at(w->image, w->len, first, &member, &value);
             writing_remove(w, member);
         }
         return;
     }
-    sorted_walk_begin(&walk, before, len, 0, false);
     writing_remove_all(w);
-    for (uint32_t i = 0; i < first && sorted_walk_next(&walk, &member, &value); i++)
-        writing_set(w, member, value);
-    sorted_walk_begin(&walk, before, len, first + count, false);
-    while (sorted_walk_next(&walk, &member, &value))
-        writing_set(w, member, value);
+    building_begin(&b, w);
+    copy_ranks(&b, before, 0, first, false);
+    copy_ranks(&b, before, first + count, all - first - count, false);
+    building_end(&b);
 }
 
 static void remove_range(struct exec *x, const struct request *rq, enum by by)

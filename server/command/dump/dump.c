@@ -4,6 +4,7 @@
 
 #include "server/base/process/spent_pages.h"
 #include "server/command/arguments.h"
+#include "server/command/collection/building.h"
 #include "server/command/collection/elements.h"
 #include "server/command/dump/payload.h"
 #include "server/command/dump/rdb.h"
@@ -294,6 +295,8 @@ struct restore {
     uint8_t *text;            /* the bytes of a string */
     enum store_status status; /* the reason why the value could not be built */
     struct writing w;
+    bool is_building; /* until the end, or until the first field that expires */
+    struct building building;
 };
 
 static bool begin(void *arg, enum value_kind kind)
@@ -306,7 +309,25 @@ static bool begin(void *arg, enum value_kind kind)
 
     r->kind = kind;
     writing_begin_for(r->x, kinds[kind], &r->key, &r->w);
+    r->is_building = collection_is_kind((uint8_t)kinds[kind]);
+    if (r->is_building)
+        building_begin(&r->building, &r->w);
     return true;
+}
+
+/* Returns false if the collection was refused, or has a member twice. */
+static bool end_building(struct restore *r)
+{
+    if (!r->is_building)
+        return true;
+    r->is_building = false;
+    return building_end(&r->building);
+}
+
+static bool put_member(struct restore *r, struct slice member, struct slice value)
+{
+    building_add(&r->building, member, value);
+    return r->w.status == STORE_OK && !r->building.has_repeats;
 }
 
 static bool put_string(struct restore *r, struct slice text)
@@ -321,19 +342,21 @@ static bool put_string(struct restore *r, struct slice text)
 }
 
 /* Adds a field to a hash. Leaves it out if it has expired in the meantime. */
-static enum writing_set put_field(struct restore *r, const struct payload_member *m)
+static bool put_field(struct restore *r, const struct payload_member *m)
 {
     double moment = HASHED_NEVER;
 
     if (m->until_ms > INT64_MAX)
-        return WRITING_KNOWN;
+        return false;
     if (m->until_ms != 0)
         moment = (double)clock_from_unix((instant){(int64_t)m->until_ms}).ms;
     if (moment <= (double)r->x->now.ms) {
         r->ran_out = true;
-        return WRITING_NEW;
+        return true;
     }
-    return writing_set_until(&r->w, m->name, m->value, moment);
+    if (r->is_building && moment == HASHED_NEVER)
+        return put_member(r, m->name, m->value);
+    return end_building(r) && writing_set_until(&r->w, m->name, m->value, moment) == WRITING_NEW;
 }
 
 /* Adds a member to the value. If a payload contains a member twice, it is broken. */
@@ -346,9 +369,9 @@ static bool put(void *arg, const struct payload_member *m)
     switch (r->kind) {
     case VALUE_STRING: return put_string(r, m->name);
     case VALUE_LIST: valid = elements_push(&r->w, LIST_RIGHT, m->name); break;
-    case VALUE_SET: valid = writing_set(&r->w, m->name, (struct slice){NULL, 0}) == WRITING_NEW; break;
-    case VALUE_SORTED: valid = writing_set(&r->w, m->name, score) == WRITING_NEW; break;
-    case VALUE_HASH: valid = put_field(r, m) == WRITING_NEW; break;
+    case VALUE_SET: valid = put_member(r, m->name, (struct slice){NULL, 0}); break;
+    case VALUE_SORTED: valid = put_member(r, m->name, score); break;
+    case VALUE_HASH: valid = put_field(r, m); break;
     case VALUE_STREAM: break;
     }
     r->status = r->w.status;
@@ -372,11 +395,14 @@ static bool read_payload(struct restore *r, struct slice payload)
 
     if (r->has_extras && payload_type(payload) == PAYLOAD_FILTER)
         return read_filter(r, payload);
-    if (!stream_payload_is(payload))
-        return payload_read(payload, &sink);
-    begin(r, VALUE_STREAM);
-    valid = stream_payload_read(payload, &r->w);
-    r->status = r->w.status;
+    if (stream_payload_is(payload)) {
+        begin(r, VALUE_STREAM);
+        valid = stream_payload_read(payload, &r->w);
+    } else {
+        valid = payload_read(payload, &sink) && end_building(r);
+    }
+    if (r->status == STORE_OK)
+        r->status = r->w.status;
     return valid;
 }
 

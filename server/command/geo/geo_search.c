@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "server/collection/sorted.h"
+#include "server/command/collection/building.h"
 #include "server/command/collection/ranks.h"
 #include "server/command/geo/geo.h"
 #include "server/command/handlers.h"
@@ -255,11 +256,15 @@ static void show(struct exec *x, const struct search *s, const struct finds *f)
 
 static void collect(struct writing *w, const struct search *s, const struct finds *f)
 {
+    struct building b;
+
+    building_begin(&b, w);
     for (size_t i = 0; i < f->len && w->status == STORE_OK; i++) {
         double score = s->stores_distance ? f->list[i].distance / s->unit : f->list[i].score;
 
-        writing_set(w, f->list[i].member, (struct slice){(uint8_t *)&score, sizeof score});
+        building_add(&b, f->list[i].member, (struct slice){(uint8_t *)&score, sizeof score});
     }
+    building_end(&b);
 }
 
 /* Searches, and replies with the result or stores it. The source key is open. So the result is built first,
