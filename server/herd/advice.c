@@ -6,6 +6,7 @@
 
 #include "server/base/log.h"
 #include "server/herd/known_key.h"
+#include "server/store/usage/db_usage.h"
 
 enum { LOG_PERIOD_MS = 3600 * 1000, HASH_MIN = 16, HASH_CHECKED = 4 };
 
@@ -67,10 +68,20 @@ static void write_glob(char glob[ADVICE_GLOB_MAX], struct slice key)
         glob[len] = '*';
 }
 
+/* Limits a pattern to one database, as in the name of a rule. */
+static void add_database(char glob[ADVICE_GLOB_MAX], unsigned db)
+{
+    char name[ADVICE_GLOB_MAX];
+
+    if (snprintf(name, sizeof name, "db:%u %s", db, glob) >= ADVICE_GLOB_MAX)
+        name[ADVICE_GLOB_MAX - 2] = '*';
+    strcpy(glob, name);
+}
+
 /* Only the rule's own pattern changes its settings. If that cannot be shown, this writes a placeholder. */
 static void write_rule(char glob[ADVICE_GLOB_MAX], const struct herd_rule *rule)
 {
-    size_t len = 0;
+    size_t len = rule->keys_at;
 
     while (rule->glob[len] > ' ' && rule->glob[len] <= '~' && rule->glob[len] != '\'')
         len++;
@@ -94,10 +105,10 @@ static struct advice_kind *row_for(struct advice *a, const char *glob, enum advi
     return row;
 }
 
-void advice_note(struct advice *a, struct slice key, struct advice_cause cause)
+void advice_note(struct advice *a, uint8_t db, struct slice key, struct advice_cause cause)
 {
     const struct herd_rules *rules = a->server != NULL ? herd_rules_now(a->server) : NULL;
-    const struct herd_rule *rule = rules != NULL ? rules_find(rules, RULES_ANY_DB, key) : NULL;
+    const struct herd_rule *rule = rules != NULL ? known_rule(a->server, db, key) : NULL;
     bool has_rule = rule != NULL;
     uint8_t hash_len = hash_length(key);
     char glob[ADVICE_GLOB_MAX] = {0};
@@ -107,6 +118,8 @@ void advice_note(struct advice *a, struct slice key, struct advice_cause cause)
         write_hash_glob(glob, key);
     else
         write_glob(glob, key);
+    if (rules != NULL && rules->names_dbs) /* other databases may have the same keys, but other rules */
+        add_database(glob, store_owner_of(a->server->store, db));
     LOCKED(&a->lock);
     row = row_for(a, glob, cause.reason);
     if (row->has_rule != has_rule) /* the advice changes, so earlier events do not count */
@@ -213,10 +226,11 @@ static bool is_followed(const struct herd_rule *rule, const struct advice_kind *
 static const struct herd_rule *rule_of(const struct herd_rules *rules, const struct advice_kind *kind)
 {
     uint8_t zeros[UINT8_MAX];
+    int db;
+    struct slice keys = slice_of(rules_split_name(kind->glob, &db));
 
     memset(zeros, '0', kind->hash_len);
-    return rules_find(rules, RULES_ANY_DB,
-                      kind->hash_len > 0 ? (struct slice){zeros, kind->hash_len} : slice_of(kind->glob));
+    return rules_find(rules, db, kind->hash_len > 0 ? (struct slice){zeros, kind->hash_len} : keys);
 }
 
 /* Describes the timeouts since the rule's `park` was set. */

@@ -49,8 +49,9 @@ struct advice {
     } kinds[ADVICE_KINDS];
 };
 
-/* Call this after such an event. May be called under the lock of a shard. */
-void advice_note(struct advice *advice, struct slice key, struct advice_cause cause);
+/* Call this after such an event. `db` is the key's database in the store. May be called under the lock of a
+ * shard. */
+void advice_note(struct advice *advice, uint8_t db, struct slice key, struct advice_cause cause);
 /* Gets the i-th kind. The last ones are about timeouts. Returns false if there is none. values is 0 if
  * nothing is to be said about it, for example because it has a rule now. Call this inside a batch, because it
  * uses the rules. */

@@ -1,7 +1,7 @@
 /* herd_rules.h - parses the option herd-protect. It says which ordinary keys are protected, and how.
  *
- *   [db:<number>] <glob> [park <ms>] [lease <ms>] [grace <ms>] [early on|off] [reload on|off] [deletes
- * hard|soft] [lock auto|own|none] [pool auto|large] [addresses any|fixed] [fetches <n>|auto]
+ *   [db:<number>] <glob> [park <ms>] [lease <ms>] [grace <ms>] [early on|off] [reload on|off]
+ *       [deletes hard|soft] [lock auto|own|none] [pool auto|large] [addresses any|fixed] [fetches <n>|auto]
  *
  * Rules are separated by ';', so a pattern contains neither ';' nor blanks. The first rule that matches a key
  * is used. The word `no` in place of a rule means that keys without a rule are not protected at all, and

@@ -134,14 +134,14 @@ static void learn(struct exec *x, const struct store_edit *edit, const struct kn
                                  (uint32_t)known_max_wait_ms(x, k->rule)};
 
     if (v->is_old && v->verdict == VALUE_STORE && k->rule == NULL && k->fill_profile.filled)
-        advice_note(&h->advice, herd_name(edit), cause);
+        advice_note(&h->advice, edit->key.db, herd_name(edit), cause);
     cause.reason = reason_of_crowd(x, v, cause.max_wait_ms);
     if (cause.reason == ADVICE_WASTED_WAITS && k->rule == NULL &&
         known_was_just_deleted(x, &edit->key, v->last_miss))
         cause.reason = ADVICE_DELETED;
     if (v->crowd != CROWD_NONE && cause.max_wait_ms > 0 &&
         (cause.reason != ADVICE_WASTED_WAITS || (k->fill_profile.filled && k->fill_profile.wasted_wait)))
-        advice_note(&h->advice, herd_name(edit), cause);
+        advice_note(&h->advice, edit->key.db, herd_name(edit), cause);
     if (v->sample.teaches)
         fill_profiles_filled(h->fill_profiles, k->prefix, &v->sample);
     if (v->sample.unmatched && x->asked == NULL)
@@ -322,7 +322,7 @@ enum protect_late protect_came_slow(struct exec *x, struct store_edit *edit, str
     if (accepts)
         return is_stale ? PROTECT_LATE_SAME : PROTECT_IN_TIME;
     if (v.answers && (by.lock == OWN_LOCK_EXCLUDES || (by.lock == OWN_LOCK_REREADS && v.spare > 2)))
-        advice_note(&h->advice, herd_name(edit), (struct advice_cause){.reason = ADVICE_LOCK});
+        advice_note(&h->advice, edit->key.db, herd_name(edit), (struct advice_cause){.reason = ADVICE_LOCK});
     return refuse(x, edit, &v, own, value == NULL);
 }
 

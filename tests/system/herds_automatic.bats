@@ -37,6 +37,14 @@ scene()
     not eval 'cli INFO herd | grep herd_advice'
 }
 
+@test "a rule for one database does not hide the advice for another one" {
+    start_node --herd-protect 'db:1 job:*'
+    scene nothing_is_lost "$PORT" "$MC_PORT"
+    corral status | grep "^herds .*: corral protect 'db:0 job:\*'$"
+    corral protect 'db:0 job:*'
+    not eval 'cli INFO herd | grep herd_advice'
+}
+
 @test "the node says why a herd has reached the database" {
     HTTP=$(free_port)
     start_node --http-port "$HTTP"
