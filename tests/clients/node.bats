@@ -177,6 +177,11 @@ hooked()
     hooked hook_connections.mjs
 }
 
+@test "the hook follows its clients when a stopping node sends them to another one" {
+    start_cluster 2 "${HOOK_OPTIONS[@]}"
+    REDIS_PORT=$PORT hooked hook_handoff.mjs "$PID"
+}
+
 @test "the hook changes nothing with a Redis server" {
     needs redis-server
     needs memcached

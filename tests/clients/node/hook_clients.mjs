@@ -18,6 +18,7 @@ function ioredis(client) {
   client.on('error', () => {});
   return {
     client,
+    call: (...words) => client.call(...words),
     get: (key) => client.get(key),
     getBuffer: (key) => client.getBuffer(key),
     mget: (keys) => client.mget(keys),
@@ -36,6 +37,7 @@ async function nodeRedis(client) {
   await client.on('error', () => {}).connect();
   return {
     client,
+    call: (...words) => client.sendCommand(words),
     get: (key) => client.get(key),
     getBuffer: (key) => client.withTypeMapping({ [RESP_TYPES.BLOB_STRING]: Buffer }).get(key),
     mget: (keys) => client.mGet(keys),

@@ -1,5 +1,6 @@
 // docs/adapters/node/register.mjs: rules, users, databases, reconnects and failed loads. The rules are those of hook.mjs.
 
+import { once } from 'node:events';
 import { cached } from './cached.mjs';
 import { between, checking, eventually, life, same } from './check.mjs';
 import { KINDS, figure, loadElsewhere, other, peek, waiting } from './hook_clients.mjs';
@@ -111,19 +112,42 @@ const checks = {
 
   async openTransaction(connect, key) {
     const redis = await connect();
-    const call = (...words) => redis.client.call?.(...words) ?? redis.client.sendCommand(words);
     const store = await loadElsewhere(key);
     const { result } = await waiting(1, () => redis.get(key));
-    await call('MULTI');
+    await redis.call('MULTI');
     same('a queued read', await redis.get(`${key}queued`), 'QUEUED');
     await loadElsewhere(`${key}clock`);
     const before = await polls();
     cached(other, `${key}clock`, 60, () => 'row');
     await eventually('the time of some polls', async () => (await polls()) > before + 4);
     await other.del(`${key}clock`);
-    same('EXEC', await call('EXEC'), [null]);
+    same('EXEC', await redis.call('EXEC'), [null]);
     await store('row');
     same('the waiting read', await result, 'row');
+  },
+
+  async commandRightAfterRead(connect, key) {
+    for (const [i, words] of [['XREAD', 'STREAMS', 'events', '0'], ['FLUSHDB'], ['SELECT', '0'], ['WAIT', '0', '0']].entries()) {
+      const redis = await connect();
+      let loads = 0;
+      await redis.get('plain'); // during its handshake, ioredis would send SELECT first
+      for (let visits = 0; visits < 2 && await peek(key + i) === ''; visits++) {
+        await Promise.all([redis.get(key + i), redis.call(...words)]);
+        await redis.set(key + i, `row ${++loads}`);
+      }
+      same(`the value with ${words[0]}`, await peek(key + i), i < 2 ? 'row 1' : 'row 2');
+    }
+  },
+
+  async refusedTokenKeepsOrder(connect, key) {
+    await other.acl('SETUSER', 'shop', 'reset', 'on', '>secret', '~*', '+@all', '-set');
+    const redis = await connect({ username: 'shop', password: 'secret' });
+    const laterWrites = [[() => {}, 'first'], [(name) => redis.setex(name, 'second'), 'second'], [redis.del, '']];
+    for (const [i, [write, value]] of laterWrites.entries()) {
+      same('miss', await redis.get(key + i), null);
+      await Promise.all([redis.setex(key + i, 'first'), write(key + i)]);
+      same('value', await peek(key + i), value);
+    }
   },
 
   async failedLoad(connect, key) {
@@ -166,7 +190,14 @@ const checks = {
 await life(...['ioredis', 'node-redis'].flatMap((kind) => Object.entries(checks).map(([name, check]) => async () => {
   checking(`${kind}, ${name}`);
   await check(KINDS[kind], `${kind}-${name}-page:`);
-})), async function patternsAsInKeys() {
+})), async function transactionDuringHandshake() {
+  checking('iovalkey');
+  const { client } = KINDS.iovalkey();
+  await once(client, 'connect');
+  await client.multi({ pipeline: false });
+  await client.get('handshake-page:');
+  same('EXEC', await client.exec(), [[null, null]]);
+}, async function patternsAsInKeys() {
   const keys = ['', 'a', 'ab', 'abab', 'b-', 'a*b', 'a]', 'a\\', 'a\nb', 'é', 'aéb', '^', 'a[b'];
   const patterns = ['a*', '*a*b', '*b*b*', '?', '??', 'a??b', 'a\\*b', '[a-b]*', '[b-a]?', '[^a]*', 'a[\\]]', 'a[', 'a[b', 'a\\',
     '[]', '[^]', 'é', '*[-]', '[a-]', 'a?b', '.', 'a**'];

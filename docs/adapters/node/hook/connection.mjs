@@ -8,11 +8,13 @@
 //   isReply(error)                 the error comes from the server
 
 import { lockDelivery } from './calls.mjs';
+import { Fill, withToken } from './fill.mjs';
 import { UNCOUNTED, answerMiss, endRefresh, hasMisses } from './misses.mjs';
 import { bytesOf, matcherOf } from './patterns.mjs';
 import { Read } from './read.mjs';
 
 const RULES_MS = 1000;
+const PAUSE_MS = 10000;
 const RETRY_MS = 60000; // Some proxies close the connection when they get an unknown command.
 
 /** Of all reads so far. A longer argument is a value, and need not be converted. */
@@ -26,9 +28,17 @@ const KINDS = new Map([
   ...kinds('stores', 'psetex set setex setnx'),
   ...kinds('may store', 'eval evalsha fcall mset msetex msetnx'),
   ...kinds('removes', 'del expire expireat getdel invalidate persist pexpire pexpireat tag unlink'),
-  ...kinds('occupies', 'blmove blmovem blmpop blpop brpop brpoplpush bzmove bzmpop bzpopmax bzpopmin flushall flushdb'),
-  ...kinds('occupies', 'monitor psubscribe quit reset select ssubscribe subscribe swapdb wait waitaof xread xreadgroup'),
+  ...kinds('occupies', 'blmove blmovem blmpop blpop brpop brpoplpush bzmove bzmpop bzpopmax bzpopmin'),
+  ...kinds('occupies', 'monitor psubscribe quit reset select ssubscribe subscribe wait waitaof'),
+  ...kinds('may block', 'xread xreadgroup'),
+  ...kinds('changes all', 'flushall flushdb swapdb'),
 ]);
+
+function kindOf(command, args) {
+  const kind = KINDS.get(command);
+  if (kind !== 'may block') return kind;
+  return args.some((word) => /^block$/i.test(word)) ? 'occupies' : 'looks';
+}
 
 export const isRead = (command) => KINDS.get(command) === 'reads';
 
@@ -44,11 +54,13 @@ export class Connection {
   #matcher = null; // null: the server has never sent its rules, or has refused to
   #pollingEpoch; // the server has polling on for this connection
   #refusedEpoch;
-  #isAsking = false;
+  #askingEpoch = null; // a request for the rules has no reply yet
+  #wantsPause = false;
+  #isPaused = false; // the server treats new reads like those of any other client
   #askAt = 0;
   #multiEpoch; // a transaction is open
   #isPrefixed = false; // the last command concerns the next one, so nothing may come between them
-  #reads = new Map(); // from a key to its unfinished reads
+  #pending = new Map(); // from a key to its unfinished reads and fills
 
   constructor(driver) {
     this.driver = driver;
@@ -66,8 +78,13 @@ export class Connection {
     return this.driver.isReady() && !this.isInMulti && !this.#isPrefixed;
   }
 
-  get hasReads() {
-    return this.#reads.size > 0;
+  get hasPending() {
+    return this.#pending.size > 0;
+  }
+
+  /** A library may drop the requests of a closed connection without an error. */
+  get #isAsking() {
+    return this.#askingEpoch === this.driver.epoch();
   }
 
   protects(key) {
@@ -78,10 +95,27 @@ export class Connection {
   updateRules() {
     const isNew = this.#matcher !== null && !this.isPolling;
     if (this.#isAsking || this.isInMulti || this.#isPrefixed || this.#refusedEpoch === this.driver.epoch()) return;
-    if (!isNew && performance.now() < this.#askAt) return;
+    if (this.#wantsPause) this.#pause();
+    if ((!isNew || this.#isPaused) && performance.now() < this.#askAt) return;
     const epoch = this.driver.epoch();
-    this.#isAsking = true;
+    this.#askingEpoch = epoch;
+    this.#isPaused = false;
     this.driver.send(['CLIENT', 'POLLING', 'ON'], (reply) => this.#takeRules(reply), (error) => this.#lackRules(error, epoch));
+  }
+
+  /**
+   * Call this if a later command has kept a read from reporting its miss, so that its value will be refused. The application
+   * may always send these commands together, and would never fill the key.
+   */
+  pauseSoon() {
+    this.#wantsPause = !this.#isPaused;
+  }
+
+  #pause() {
+    this.driver.send(['CLIENT', 'POLLING', 'OFF'], () => {}, () => {});
+    this.#wantsPause = false;
+    this.#isPaused = true;
+    this.#askAt = performance.now() + PAUSE_MS;
   }
 
   #takeRules(patterns) {
@@ -92,7 +126,7 @@ export class Connection {
     if (this.#matcher === null || patterns.join(' ') !== this.#patterns) this.#matcher = matcherOf(patterns);
     this.#patterns = patterns.join(' ');
     this.#pollingEpoch = this.driver.epoch();
-    this.#isAsking = false;
+    this.#askingEpoch = null;
     this.#askAt = performance.now() + RULES_MS;
   }
 
@@ -103,7 +137,7 @@ export class Connection {
     }
     // After a timeout, the server may have turned polling on, so the next read asks again.
     const hasClosed = !this.driver.isReady() || this.driver.epoch() !== epoch;
-    this.#isAsking = false;
+    this.#askingEpoch = null;
     this.#askAt = hasClosed && this.#matcher === null ? performance.now() + RETRY_MS : 0;
   }
 
@@ -112,7 +146,7 @@ export class Connection {
     this.#matcher = null;
     this.#pollingEpoch = undefined;
     this.#refusedEpoch = this.driver.epoch();
-    this.#isAsking = false;
+    this.#askingEpoch = null;
     this.#askAt = performance.now() + RETRY_MS;
     warnOnce(/^NOPERM/.test(error.message)
       ? 'the hook changes nothing, because the user lacks one of the rights +client|polling +getlease'
@@ -135,7 +169,7 @@ export class Connection {
    * Call this for each command of the application, in the order in which they are sent. `command` is in lower case. Returns
    * undefined, or an object with one of these:
    *   read     the Read that must get the reply
-   *   words    what to send instead. If the server does not accept them, send the original command
+   *   words    what to send instead. If there is also a `fill`, it must get the error, and must be ended
    *   deliver  a function that must get the reply, and that returns a promise of it
    * Without `canRetry`, the words are only changed if the value must be refused.
    */
@@ -144,17 +178,19 @@ export class Connection {
       this.#seeWrite(bytesOf(args[0]), 'removes', call);
       return { words: ['set', ...args, 'PXAT', '1'] };
     }
-    const kind = KINDS.get(command);
+    const kind = kindOf(command, args);
     this.#follow(command, args, kind);
     if (kind === 'reads') return this.isInMulti || args.length === 0 ? undefined : this.#beginRead(command, args, call);
-    if (kind === 'looks' || kind === 'occupies' || !(this.hasReads || hasMisses())) return undefined;
+    if (kind === 'looks' || kind === 'occupies' || !(this.hasPending || hasMisses())) return undefined;
     for (const key of kind === 'stores' ? args.slice(0, 1) : args) {
       if (!(key?.length > longestKey)) this.#seeWrite(bytesOf(key), kind, call);
     }
     if (!call.fills?.size) return { deliver: lockDelivery(command, args, call) };
     const [{ token }] = call.fills.values();
     const isWanted = token === UNCOUNTED || (token !== undefined && canRetry && !this.isInMulti);
-    return isWanted && this.protects(bytesOf(args[0])) ? { words: withToken(command, args, token) } : undefined;
+    const key = bytesOf(args[0]);
+    const words = isWanted && this.protects(key) ? withToken(command, args, token) : undefined;
+    return { words, fill: words && canRetry ? this.#remember(new Fill(this, key)) : undefined };
   }
 
   #follow(command, args, kind) {
@@ -162,28 +198,31 @@ export class Connection {
     if (command === 'multi') this.#multiEpoch = this.driver.epoch();
     if (command === 'exec' || command === 'discard' || command === 'reset') this.#multiEpoch = undefined;
     if (command === 'reset') this.#pollingEpoch = undefined;
-    if (kind !== 'occupies') return;
-    for (const reads of this.#reads.values()) {
-      for (const read of reads) Object.assign(read, { isOvertaken: true, isCutOff: true });
+    if (kind !== 'occupies' && kind !== 'changes all') return;
+    for (const request of this.#pending.values().flatMap((requests) => requests)) {
+      request.isOvertaken = true;
+      request.isCutOff ||= kind === 'occupies';
     }
-    this.#reads.clear();
   }
 
   #beginRead(command, args, call) {
-    if (this.#matcher === null && !this.#isAsking) return undefined;
+    if (this.#isPaused || (this.#matcher === null && !this.#isAsking)) return undefined;
     if (!this.#isAsking && !(command === 'mget' ? args : [args[0]]).some((key) => this.protects(bytesOf(key)))) return undefined;
-    const read = new Read(this, command, args, call);
-    for (const key of read.keys) {
-      longestKey = Math.max(longestKey, key.length);
-      this.#reads.getOrInsertComputed(key, () => new Set()).add(read);
-    }
-    return { read };
+    return { read: this.#remember(new Read(this, command, args, call)) };
   }
 
-  forget(read) {
-    for (const key of read.keys) {
-      const reads = this.#reads.get(key);
-      if (reads?.delete(read) && reads.size === 0) this.#reads.delete(key);
+  #remember(request) {
+    for (const key of request.keys) {
+      longestKey = Math.max(longestKey, key.length);
+      this.#pending.getOrInsertComputed(key, () => new Set()).add(request);
+    }
+    return request;
+  }
+
+  forget(request) {
+    for (const key of request.keys) {
+      const requests = this.#pending.get(key);
+      if (requests?.delete(request) && requests.size === 0) this.#pending.delete(key);
     }
   }
 
@@ -196,9 +235,10 @@ export class Connection {
       if (miss !== undefined) (call.fills ??= new Map()).set(name, miss);
     }
     if (kind !== 'removes') endRefresh(name);
-    for (const read of this.#reads.get(key) ?? []) {
-      const isFill = call.fills?.has(name) && call.tick !== read.call.tick && call.group !== read.call.group;
-      if (!this.protects(key) || !(isFill || kind === 'removes')) read.isOvertaken = true;
+    const fills = (read) => call.fills?.has(name) && call.tick !== read.call.tick && call.group !== read.call.group;
+    for (const request of this.#pending.get(key) ?? []) {
+      const maySee = request instanceof Read && this.protects(key) && (kind === 'removes' || fills(request));
+      if (!maySee) request.isOvertaken = true;
     }
   }
 }
@@ -206,17 +246,4 @@ export class Connection {
 /** Nitro invalidates an entry by storing "null", which it reads as a miss. With a time in the past, the SET deletes the key. */
 function isNitroDelete(command, args) {
   return command === 'set' && args.length === 2 && args[1] === 'null' && /nitro.*\.json$/.test(args[0]);
-}
-
-/** Returns undefined if the command has no room for a token. */
-function withToken(command, [key, ...rest], token) {
-  const hasTags = () => rest.slice(1).some((word) => /^tags?$/i.test(word));
-  if (command === 'set' && rest.length > 0 && !hasTags()) return ['set', key, ...rest, 'LEASE', token];
-  if (!/^p?setex$/.test(command) || rest.length !== 2 || !/^[1-9]\d{0,11}$/.test(rest[0])) return undefined;
-  return ['set', key, rest[1], command === 'setex' ? 'EX' : 'PX', rest[0], 'LEASE', token];
-}
-
-/** Returns true if the original command may succeed where the one with a token has failed. */
-export function refusesToken(error) {
-  return /^(ERR syntax error|NOPERM)/.test(error.message);
 }

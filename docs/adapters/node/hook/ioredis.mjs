@@ -1,7 +1,7 @@
 // Hooks into ioredis and iovalkey. Their cluster and Sentinel clients send all commands with Redis.prototype.sendCommand(), too.
 
 import { newCall } from './calls.mjs';
-import { Connection, isRead, refusesToken } from './connection.mjs';
+import { Connection, isRead } from './connection.mjs';
 
 const CALL = Symbol('call');
 const CONNECTION = Symbol('connection');
@@ -38,8 +38,11 @@ function hookPipeline(prototype, autoPipelining) {
   };
 }
 
+/** While ioredis moves to another node, it queues all commands as if it were offline. */
+const isReady = (client) => client.status === 'ready' && client.stream.writable && !client.maintenanceManager?.isWritePaused();
+
 function hookClient(prototype, Command) {
-  const { sendCommand } = prototype;
+  const { sendCommand, handleReconnection } = prototype;
 
   function send(client, [name, ...args], options, onReply, onError) {
     const command = new Command(name.toLowerCase(), args, options);
@@ -59,12 +62,17 @@ function hookClient(prototype, Command) {
 
   const connectionOf = (client) => (client[CONNECTION] ??= new Connection({
     send: (words, onReply, onError) => send(client, words, { replyEncoding: 'utf8' }, onReply, onError),
-    isReady: () => client.status === 'ready' && client.stream.writable,
+    isReady: () => isReady(client),
     isOpen: () => client.status !== 'end' && !client.manuallyClosing,
     epoch: () => client.stream,
     database: () => Number(client.condition.select),
     isReply: (error) => error.name === 'ReplyError',
   }));
+
+  // The application's reconnectOnError() must not see that Redis refuses a command of the hook.
+  prototype.handleReconnection = function (error, item) {
+    return item.command[IS_OURS] ? item.command.reject(error) : handleReconnection.call(this, error, item);
+  };
 
   prototype.sendCommand = function (command, stream, ...rest) {
     // The library sends commands again after a reconnect. Those of the hook may have caused it, or may be outdated.
@@ -74,18 +82,19 @@ function hookClient(prototype, Command) {
     }
     command[UNDO]?.();
     const call = (command[CALL] ??= newCall());
-    // The offline queue passes through this function again when the client is ready.
-    if (this.status !== 'ready' || !this.stream.writable) return sendCommand.call(this, command, stream, ...rest);
+    const name = command.name.toLowerCase();
+    // The offline queue passes through this function again when the client is ready. But these commands may bypass it.
+    const isEarly = this.status === 'connect' && !stream && ['multi', 'exec', 'discard'].includes(name);
+    if (!isReady(this) && !isEarly) return sendCommand.call(this, command, stream, ...rest);
 
     const connection = connectionOf(this);
-    const name = command.name.toLowerCase();
     if (stream ? command.pipelineIndex === 0 && call.pipeline?.hasRead : isRead(name)) connection.updateRules();
-    const { read, words, deliver } = connection.see(name, command.args, call, true) ?? {};
+    const { read, words, fill, deliver } = connection.see(name, command.args, call, true) ?? {};
     const sendRaw = (raw) => new Promise((resolve, reject) => { send(this, raw, {}, resolve, reject); });
 
     if (read) intercept(command, (reply) => read.finish(reply, () => sendRaw(read.words), !stream), () => read.end());
     else if (deliver) intercept(command, deliver, () => {});
-    else if (words) replaceWords(command, words, () => (connection.canSend ? sendRaw([command.name, ...command.args]) : null));
+    else if (words) replaceWords(command, words, fill, () => sendRaw([command.name, ...command.args]));
     return sendCommand.call(this, command, stream, ...rest);
   };
 }
@@ -127,7 +136,7 @@ function intercept(command, improve, end) {
   }, () => better ?? end());
 }
 
-function replaceWords(command, [name, ...args], sendOriginal) {
+function replaceWords(command, [name, ...args], fill, sendOriginal) {
   const original = { name: command.name, args: command.args };
   override(command, {
     resolve(reply) {
@@ -136,10 +145,13 @@ function replaceWords(command, [name, ...args], sendOriginal) {
     },
     reject(error) {
       command[UNDO]();
-      const reply = refusesToken(error) ? sendOriginal() : null;
-      if (reply === null) command.reject(error);
+      const reply = fill?.recover(error, sendOriginal);
+      if (reply === undefined) command.reject(error);
       else reply.then((result) => { command.resolve(result); }, (again) => { command.reject(again); });
     },
-  }, () => Object.assign(command, original));
+  }, () => {
+    Object.assign(command, original);
+    fill?.end();
+  });
   Object.assign(command, { name, args });
 }

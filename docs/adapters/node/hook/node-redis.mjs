@@ -1,7 +1,7 @@
 // Hooks into node-redis. Its pools, cluster clients and Sentinel clients send all commands with a RedisClient, too.
 
 import { newCall } from './calls.mjs';
-import { Connection, isRead, refusesToken } from './connection.mjs';
+import { Connection, isRead } from './connection.mjs';
 
 const states = new WeakMap();
 
@@ -18,18 +18,18 @@ const nameOf = (words) => String(words[0]).toLowerCase();
 
 function hookClient(prototype, { ErrorReply }) {
   const { sendCommand, _executeCommand: executeCommand, _executePipeline: executePipeline } = prototype;
-  const { _executeMulti: executeMulti } = prototype;
+  const { _executeMulti: executeMulti, _insertSocket: insertSocket } = prototype;
 
   /** `client` may be a proxy with other options, such as the result of withTypeMapping(). */
   function stateOf({ _self: client }) {
     if (states.has(client)) return states.get(client);
     const options = { typeMapping: {}, abortSignal: undefined, asap: false };
-    const state = { database: Number(client.options?.database ?? 0) };
+    const state = { database: Number(client.options?.database ?? 0), sockets: 0 };
     state.connection = new Connection({
       send: (words, onReply, onError) => sendCommand.call(client, words, options).then(onReply, onError),
       isReady: () => client.isReady,
       isOpen: () => client.isOpen,
-      epoch: () => client.socketEpoch,
+      epoch: () => state.sockets * 2 ** 32 + client.socketEpoch,
       database: () => state.database,
       isReply: (error) => error instanceof ErrorReply,
     });
@@ -50,7 +50,7 @@ function hookClient(prototype, { ErrorReply }) {
     const { connection } = state;
     const task = lentTask;
     if (isRead(nameOf(words)) && (this._self.isReady || !this._self.options?.disableOfflineQueue)) connection.updateRules();
-    const { read, words: changed, deliver } = see(state, words, newCall(), true);
+    const { read, words: changed, fill, deliver } = see(state, words, newCall(), true);
     const sendOriginal = () => sendCommand.call(this, words, options);
     let promise = sendCommand.call(this, changed ?? words, options);
 
@@ -60,13 +60,25 @@ function hookClient(prototype, { ErrorReply }) {
         if (better !== undefined) task?.onWait();
         return better ?? reply;
       }, (error) => endAll([read], error));
-    } else if (changed) {
-      promise = promise.catch((error) => (refusesToken(error) && connection.canSend ? sendOriginal() : Promise.reject(error)));
-    } else if (deliver || connection.hasReads) { // the replies of hits also take one more step, and must not be overtaken
+    } else if (fill) {
+      promise = promise.then((reply) => {
+        fill.end();
+        return reply;
+      }, (error) => {
+        fill.end();
+        return fill.recover(error, sendOriginal) ?? Promise.reject(error);
+      });
+    } else if (deliver || connection.hasPending) { // the replies of hits also take one more step, and must not be overtaken
       promise = promise.then(deliver);
     }
     if (task) task.promise = promise;
     return promise;
+  };
+
+  // When a stopping node sends the client to another one, it gets a new socket, which counts its epochs from the start.
+  prototype._insertSocket = function (...args) {
+    stateOf(this).sockets++;
+    return insertSocket.apply(this, args);
   };
 
   prototype._executeCommand = function (...args) {

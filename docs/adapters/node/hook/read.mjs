@@ -126,6 +126,7 @@ export class Read {
   /** Never throws. Besides the server's states, there are `offline`, `failed`, `unknown` and `turned away`. */
   async #ask(i, ...words) {
     const { connection } = this;
+    if (this.isCutOff) connection.pauseSoon();
     if (this.isCutOff || !connection.driver.isOpen()) return { state: 'failed' };
     if (!connection.canSend) return { state: 'offline' };
     try {
