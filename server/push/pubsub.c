@@ -154,7 +154,7 @@ static bool begins_like(enum pubsub_kind kind, struct slice name, const char *he
 {
     size_t i = 0;
 
-    while (head[i] != '\0' && i < name.len && name.data[i] == (uint8_t)head[i])
+    while (i < name.len && head[i] != '\0' && name.data[i] == (uint8_t)head[i])
         i++;
     return head[i] == '\0' ||
            (kind == PUBSUB_PATTERN && i < name.len && strchr("*?[\\", name.data[i]) != NULL);

@@ -80,13 +80,13 @@ build_image()
     ln -s usr/bin usr/lib usr/lib64 "$root"
     cp "$CORRAL_BIN"/{corrald,corral} "$(type -P chmod)" "$(type -P install)" "$root/usr/bin"
     cp -L /bin/sh "$root/usr/bin/sh"
-    # The node loads some libraries only when it needs them.
-    ldconfig -p | awk '$1 ~ /^lib(zstd|ssl|curl|microhttpd)\.so\.[0-9]+$/ { print $NF }' >"$BATS_TEST_TMPDIR/libraries"
-    # shellcheck disable=SC2046
-    ldd "$root"/usr/bin/* $(cat "$BATS_TEST_TMPDIR/libraries") | grep -o '/[^ :]*' | grep -v "^$root" |
-        sort -u - "$BATS_TEST_TMPDIR/libraries" | while read -r library; do
-        mkdir -p "$root${library%/*}"
-        cp -L "$library" "$root$library"
+    # The image has no ld.so.conf, so all libraries go where the loader looks anyway.
+    ldd "$root"/usr/bin/* | grep -o '/[^ :]*' | grep -v "^$root" | sort -u | while read -r library; do
+        if [[ ${library##*/} == ld-* ]]; then
+            install -D "$library" "$root$library"
+        else
+            cp -L "$library" "$root/usr/lib"
+        fi
     done
     printf '%s\n' root:x:0:0::/: corrald:x:100:101::/: >"$root/etc/passwd"
     printf '%s\n' root:x:0: corrald:x:101: >"$root/etc/group"
