@@ -33,6 +33,7 @@ uint64_t crc64(struct slice bytes)
     for (; end - at >= AHEAD; at += AHEAD) {
         uint64_t next = 0;
 
+#pragma GCC unroll 8
         for (unsigned i = 0; i < AHEAD; i++)
             next ^= table[AHEAD - 1 - i][(crc >> (8 * i) & 255) ^ at[i]];
         crc = next;
