@@ -31,6 +31,11 @@ static struct slice asked_as(const struct request *rq, size_t option)
     const char *name = options_name(option);
 
     for (uint32_t i = 2; i < rq->argc; i++) {
+        uint8_t first = rq->argv[i].len > 0 ? rq->argv[i].data[0] | 0x20 : 0;
+
+        if (first >= 'a' && first <= 'z' &&
+            first != (name[0] | 0x20)) /* this rules out most options quickly */
+            continue;
         bool exact = slice_is(rq->argv[i], name);
 
         if (!exact && !glob_matches_nocase(rq->argv[i], slice_of(name)))
@@ -57,11 +62,7 @@ static void get_value(const struct exec *x, const char *name, char value[PATH_MA
 static void config_get(struct exec *x, struct request *rq)
 {
     char value[PATH_MAX];
-    size_t pairs = 0;
-
-    for (size_t i = 0; i < options_count_all(); i++)
-        pairs += asked_as(rq, i).len > 0;
-    reply_map(x, pairs);
+    size_t mark = reply_array_open(x), pairs = 0;
     LOCKED(&x->server->options_lock);
     for (size_t i = 0; i < options_count_all(); i++) {
         struct slice name = asked_as(rq, i);
@@ -71,7 +72,9 @@ static void config_get(struct exec *x, struct request *rq)
         get_value(x, options_name(i), value);
         reply_bulk(x, name);
         reply_text(x, value);
+        pairs++;
     }
+    reply_map_close(x, mark, pairs);
 }
 
 /* ---- SET ---- */
