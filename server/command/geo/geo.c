@@ -50,13 +50,14 @@ bool read_geo_unit(struct exec *x, struct slice word, double *metres)
 
 static void reply_degrees(struct exec *x, double degrees)
 {
-    char text[FLOAT_TEXT_MAX + 3] = ",";
+    char text[FLOAT_TEXT_MAX + 3];
     size_t len = float_write(text + 1, degrees);
 
     if (x->session->resp < 3) {
         reply_bulk(x, (struct slice){(uint8_t *)text + 1, len});
         return;
     }
+    text[0] = ',';
     memcpy(text + 1 + len, "\r\n", 2);
     reply_raw(x, text, len + 3);
 }
@@ -70,10 +71,9 @@ void reply_geo_place(struct exec *x, struct geo_place place)
 
 void reply_geo_distance(struct exec *x, double distance)
 {
-    char text[400];
-    int len = snprintf(text, sizeof text, "%.4f", distance);
+    char text[FLOAT_TEXT_MAX];
 
-    reply_bulk(x, (struct slice){(uint8_t *)text, (size_t)len});
+    reply_bulk(x, (struct slice){(uint8_t *)text, float_write_fixed(text, distance, 4)});
 }
 
 bool find_geo_place(const struct reading *r, struct slice member, struct geo_place *place)

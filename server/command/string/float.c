@@ -30,9 +30,35 @@ bool float_read(struct slice text, long double *number)
     return errno != ERANGE || (!isinf(*number) && fpclassify(*number) != FP_ZERO);
 }
 
+size_t float_write_fixed(char text[FLOAT_TEXT_MAX], long double number, unsigned decimals)
+{
+    double near = (double)number;
+    uint64_t ten = 1;
+    int exponent;
+
+    /* For a double of ordinary size, exact integers are several times as fast as printf(). */
+    if (near != number || fabs(near) >= 0x1p52 || fabs(near) < 0x1p-70)
+        return (size_t)snprintf(text, FLOAT_TEXT_MAX, "%.*Lf", (int)decimals, number);
+    for (unsigned i = 0; i < decimals; i++)
+        ten *= 10;
+    uint64_t mantissa = (uint64_t)(frexp(fabs(near), &exponent) * 0x1p53), whole = (uint64_t)fabs(near);
+    int shift = 53 - exponent;
+    unsigned __int128 one = (unsigned __int128)1 << shift, scaled = (mantissa & (one - 1)) * ten;
+    unsigned __int128 rest = scaled & (one - 1);
+    uint64_t fraction = (uint64_t)(scaled >> shift);
+    size_t len = near < 0;
+
+    fraction += rest > one / 2 || (rest == one / 2 && fraction % 2 == 1);
+    text[0] = '-';
+    len += u64_to_text((uint8_t *)text + len, whole + fraction / ten);
+    u64_to_text((uint8_t *)text + len, ten + fraction % ten); /* the point replaces its leading 1 */
+    text[len] = '.';
+    return len + 1 + decimals;
+}
+
 size_t float_write(char text[FLOAT_TEXT_MAX], long double number)
 {
-    size_t len = (size_t)snprintf(text, FLOAT_TEXT_MAX, "%.17Lf", number);
+    size_t len = float_write_fixed(text, number, FLOAT_DECIMALS_MAX);
 
     while (text[len - 1] == '0') /* the loop ends at the point at the latest */
         len--;

@@ -9,9 +9,12 @@
 
 /* Enough for the digits of the largest long double. */
 enum { FLOAT_TEXT_MAX = 5 * 1024 };
+enum { FLOAT_DECIMALS_MAX = 17 };
 
 bool float_read(struct slice text, long double *number);
 /* Writes the number into `text` and returns the length. */
 size_t float_write(char text[FLOAT_TEXT_MAX], long double number);
+/* The same with a fixed number of digits after the point, from 1 to FLOAT_DECIMALS_MAX. */
+size_t float_write_fixed(char text[FLOAT_TEXT_MAX], long double number, unsigned decimals);
 
 #endif
