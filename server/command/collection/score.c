@@ -43,10 +43,15 @@ bool score_read(struct slice word, double *score)
 bool score_read_bound(struct slice word, double *score, bool *without)
 {
     char copy[WORD_MAX], *end;
+    int64_t integer;
 
     *without = word.len > 0 && word.data[0] == '(';
     if (*without)
         word = (struct slice){word.data + 1, word.len - 1};
+    if (slice_to_i64(word, &integer)) {
+        *score = (double)integer;
+        return true;
+    }
     if (!copy_word(copy, word))
         return false;
     *score = strtod(copy, &end);

@@ -271,7 +271,12 @@ static bool read_elements(struct sort *s)
 static bool score_of_text(struct slice text, double *score)
 {
     char copy[512], *end;
+    int64_t integer;
 
+    if (slice_to_i64(text, &integer)) {
+        *score = (double)integer;
+        return true;
+    }
     if (text.len >= sizeof copy)
         return false;
     if (text.len > 0)
