@@ -347,12 +347,13 @@ static size_t largest(const struct exec *x)
 
 /* Returns how much room a large collection gets, so that it can grow without being moved. Small collections
  * get little, because they are moved soon anyway. The allocator often gives them pages that were used before,
- * and such pages occupy memory even if the collection does not use them. Huge collections get all the room
- * that they can ever need, because moving them would stop their shard for too long. */
+ * and such pages occupy memory even if the collection does not use them. The smallest get none, because
+ * moving them is cheap. Huge collections get all the room that they can ever need, because moving them would
+ * stop their shard for too long. */
 static size_t room_ahead(const struct writing *w, size_t size)
 {
-    enum { SMALL = 128 * 1024, VERY_LARGE = 64 << 20 };
-    size_t most = largest(w->x), room = size * (size < SMALL ? 2 : 8);
+    enum { TINY = 32 * 1024, SMALL = 128 * 1024, VERY_LARGE = 64 << 20 };
+    size_t most = largest(w->x), room = size * (size < TINY ? 1 : size < SMALL ? 2 : 8);
 
     return room < most && room < VERY_LARGE ? room : most;
 }
