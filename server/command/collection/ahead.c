@@ -118,3 +118,35 @@ void load_members(struct exec *x, const struct request *rq, uint32_t first, uint
     while (l.pins > 0)
         blob_unpin(&l.pinned[--l.pins]);
 }
+
+void scout_begin(struct scout *s, const uint8_t *image, size_t len, const struct reading *other)
+{
+    enum { CACHED = 8 * ACCESS_LARGE }; /* shorter collections are soon in a cache of the processor */
+
+    s->other = NULL;
+    if (image == NULL || other->image == NULL || other->len < CACHED)
+        return;
+    *s = (struct scout){.walk = {.image = image, .len = len}, .other = other->image};
+    for (unsigned i = 0; i < SCOUT_LOADS * SCOUT_GAP; i++)
+        scout_step(s);
+}
+
+void scout_step(struct scout *s)
+{
+    enum { LINKS = SCOUT_LOADS * SCOUT_GAP };
+    struct slice member, value;
+
+    if (s->other == NULL)
+        return;
+    if (!members_next(&s->walk, &member, &value)) {
+        s->other = NULL;
+        return;
+    }
+    s->links[s->turn % LINKS] = hashed_load(s->other, member);
+    for (unsigned load = 1; load < SCOUT_LOADS; load++) {
+        uint32_t *link = &s->links[(s->turn + LINKS - load * SCOUT_GAP) % LINKS];
+
+        *link = hashed_load_next(s->other, *link);
+    }
+    s->turn++;
+}

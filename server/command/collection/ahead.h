@@ -20,6 +20,18 @@ static inline void load_ahead(struct exec *x, const struct request *rq, uint32_t
         load_members(x, rq, first, step);
 }
 
+/* For looking up each member of a set or sorted set in another collection. A second walk runs ahead, and
+ * loads first the bucket of each member, and then the first two entries of this bucket. */
+enum { SCOUT_LOADS = 3, SCOUT_GAP = 4 };
+struct scout {
+    struct members walk;
+    const uint8_t *other; /* NULL: nothing is left to load */
+    uint32_t turn, links[SCOUT_LOADS * SCOUT_GAP];
+};
+void scout_begin(struct scout *s, const uint8_t *image, size_t len, const struct reading *other);
+/* Call this before each lookup. */
+void scout_step(struct scout *s);
+
 /* Replies for the members from argument 2 on. If `several` is true, the reply is an array. This function is
  * inlined, because many requests only do this. */
 static inline __attribute__((always_inline)) void

@@ -4,6 +4,7 @@
 #include "server/core/command.h"
 #include "server/collection/entry.h"
 #include "server/collection/order.h"
+#include "server/command/collection/ahead.h"
 #include "server/command/collection/building.h"
 #include "server/command/collection/long_reply.h"
 #include "server/command/collection/members.h"
@@ -134,15 +135,19 @@ static void keep(struct writing *w, const struct reading *r, bool those_in_it)
 {
     struct slice member, value;
     struct writing kept;
+    struct scout scout;
     struct building b;
     uint32_t at = 0;
 
     writing_begin(w->x, COLLECTION_SET, w->seed, &kept);
     building_begin(&b, &kept);
+    scout_begin(&scout, w->image, w->len, r);
     while (kept.status == STORE_OK && w->image != NULL &&
-           collection_next(w->image, w->len, &at, &member, &value))
+           collection_next(w->image, w->len, &at, &member, &value)) {
+        scout_step(&scout);
         if (reading_find(r, member, NULL) == those_in_it)
             building_add(&b, member, nothing);
+    }
     building_end(&b);
     writing_become(w, &kept);
 }

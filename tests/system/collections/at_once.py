@@ -103,6 +103,10 @@ def payload_of_set(members):
 for turn in range(60):
     for attempt in try_sets, try_sorted_sets, try_hashes:
         attempt(NAMES[turn % len(NAMES)])
+for key, first in ("a", 0), ("b", 20000):  # too large for the caches of the processor
+    client.pipeline([("DEL", key), ("SADD", key, *range(first, first + 30000))])
+assert sorted(map(int, client("SINTER", "a", "b"))) == list(range(20000, 30000))
+assert client("SINTERCARD", 2, "a", "b", "LIMIT", 700) == 700
 for size in 5, 128, 129, 500:
     assert client("RESTORE", "result", 0, payload_of_set(range(size)), "REPLACE") == "OK"
     assert client("RESTORE", "result", 0, payload_of_set([*range(size), 3]), "REPLACE") == ReplyError("ERR Bad data format")
