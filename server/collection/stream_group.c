@@ -496,10 +496,12 @@ struct stream_released stream_group_released(const uint8_t *image, const struct 
     const struct stream_consumer *c = nameless(image, g);
     struct stream_released released = {0, 0};
     const struct stream_pending *row;
-    struct stream_rows at = {0, 0};
+    struct stream_own_rows own;
 
-    while (c != NULL && released.count < c->pending &&
-           (row = stream_rows_next((uint8_t *)(uintptr_t)image, g, &at)) != NULL) {
+    if (c == NULL)
+        return released;
+    own = stream_own_rows_from(image, g, c, (struct stream_id){0, 0});
+    while ((row = stream_own_rows_next((uint8_t *)(uintptr_t)image, g, &own)) != NULL) {
         if (!stream_pending_is_released(image, g, row))
             continue;
         released.count++;

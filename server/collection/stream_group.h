@@ -137,7 +137,7 @@ struct stream_released {
     uint32_t count;
     uint64_t next; /* the serial number for the next one */
 };
-/* Reads all pending entries, unless the consumer with the empty name has none. */
+/* May read all pending entries, unless the consumer with the empty name has none. */
 struct stream_released stream_group_released(const uint8_t *image, const struct stream_group *group);
 /* Return the numbers that clients see: without a hidden consumer, and without released entries. */
 uint32_t stream_group_consumers(const uint8_t *image, const struct stream_group *group);
