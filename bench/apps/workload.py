@@ -27,6 +27,9 @@ class Visit:
     def is_edit(self) -> bool:
         return self.view in ("edit", "commit_late")
 
+    def slowed(self, factor: int) -> "Visit":
+        return replace(self, at=self.at * factor, query_s=self.query_s * factor, ttl_s=self.ttl_s * factor)
+
 
 Workload = Callable[[Random], Iterator[Visit]]
 
