@@ -2,7 +2,7 @@
 
 import { once } from 'node:events';
 import { cached } from './cached.mjs';
-import { between, checking, eventually, life, same } from './check.mjs';
+import { REDIS_PORT, between, checking, eventually, life, same } from './check.mjs';
 import { KINDS, figure, loadElsewhere, other, peek, waiting } from './hook_clients.mjs';
 import { bytesOf, matcherOf } from './hook/patterns.mjs';
 
@@ -61,6 +61,19 @@ const checks = {
     await other.set(`${key}3`, 'of database 0');
     await redis.client.select(0);
     same('a read before SELECT', await result, null);
+  },
+
+  async ruleOfOneDatabase(connect, key) {
+    const news = key.replace('page', 'news');
+    await other.config('SET', 'herd-protect', `${RULES}; db:2 *news:* park 60000 lease 60000 reload off`);
+    const redis = await connect();
+    const before = await polls();
+    same('a miss in database 0', [await redis.get(news), await polls()], [null, before]);
+    await Promise.all([other.select(2), redis.client.select(2)]);
+    await waitsFor(redis, news);
+    await waitsFor(await connect({ db: 2, url: `redis://127.0.0.1:${REDIS_PORT}/2` }), `${news}url`);
+    await other.select(0);
+    await other.config('SET', 'herd-protect', RULES);
   },
 
   async limitedUsers(connect, key) {

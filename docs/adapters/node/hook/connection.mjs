@@ -10,7 +10,7 @@
 import { lockDelivery } from './calls.mjs';
 import { Fill, withToken } from './fill.mjs';
 import { UNCOUNTED, answerMiss, endRefresh, hasMisses } from './misses.mjs';
-import { bytesOf, matcherOf } from './patterns.mjs';
+import { bytesOf, rulesOf } from './patterns.mjs';
 import { Read } from './read.mjs';
 
 const RULES_MS = 1000;
@@ -87,8 +87,8 @@ export class Connection {
     return this.#askingEpoch === this.driver.epoch();
   }
 
-  protects(key) {
-    return this.#matcher?.test(key) === true;
+  protects(key, database = this.driver.database()) {
+    return this.#matcher?.(key, database) === true;
   }
 
   /** Call this before a read is sent. If the rules may be outdated, this sends a request in front of it, and does not wait. */
@@ -123,8 +123,8 @@ export class Connection {
       this.#refuse(new Error('unknown reply'));
       return;
     }
-    if (this.#matcher === null || patterns.join(' ') !== this.#patterns) this.#matcher = matcherOf(patterns);
-    this.#patterns = patterns.join(' ');
+    if (this.#matcher === null || patterns.join(';') !== this.#patterns) this.#matcher = rulesOf(patterns);
+    this.#patterns = patterns.join(';');
     this.#pollingEpoch = this.driver.epoch();
     this.#askingEpoch = null;
     this.#askAt = performance.now() + RULES_MS;

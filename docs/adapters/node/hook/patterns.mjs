@@ -35,3 +35,12 @@ export function matcherOf(patterns) {
   });
   return new RegExp(sources.join('|') || '[]');
 }
+
+/** Returns a function that says whether a key has a rule. A rule for one database has a name like "db:1 page:*". */
+export function rulesOf(names) {
+  const rules = names.map((name) => name.match(/^(?:db:(?<database>\d+) )?(?<pattern>[^]*)/).groups);
+  const rulesIn = (number) => rules.filter(({ database = number }) => Number(database) === number);
+  const matchers = new Map();
+  const newMatcher = (number) => matcherOf(rulesIn(number).map(({ pattern }) => pattern));
+  return (key, database) => matchers.getOrInsertComputed(database, newMatcher).test(key);
+}

@@ -38,7 +38,7 @@ export class Read {
   finish(reply, again, canRedirect) {
     const values = this.isList ? reply : [reply];
     if (this.connection.isPolling && (this.rereads || values.includes(null))) {
-      const isMiss = (key, i) => this.#isHidden(i) || (values[i] === null && this.connection.protects(key));
+      const isMiss = (_, i) => this.#isHidden(i) || (values[i] === null && this.#isProtected(i));
       if (this.keys.some(isMiss)) return this.#wait(values, again, canRedirect).finally(() => this.end());
     }
     this.end();
@@ -51,6 +51,10 @@ export class Read {
 
   #name(i) {
     return `${this.database} ${this.keys[i]}`;
+  }
+
+  #isProtected(i) {
+    return this.connection.protects(this.keys[i], this.database);
   }
 
   #isHidden(i) {
@@ -72,7 +76,7 @@ export class Read {
     };
     let values = firstValues;
     const unsettled = () => [...this.keys.keys()]
-      .filter((i) => values[i] === null && !misses.has(i) && this.connection.protects(this.keys[i]));
+      .filter((i) => values[i] === null && !misses.has(i) && this.#isProtected(i));
 
     this.keys.forEach((_, i) => this.rereads?.[i] && (values[i] === null || this.#isHidden(i)) && note(i, null));
     for (let reads = 1; reads < READS_MAX && !this.isOvertaken && unsettled().length > 0; reads++) {
