@@ -95,6 +95,17 @@ read_keys() { seq -f "GETRANGE $2%.0f 0 0" "$3" | cli -n "$1" --pipe | grep 'err
     [[ $output == *'need an allkeys policy'* ]]
 }
 
+@test "the status warns if shares that were set at run time leave much memory unused" {
+    start_node --maxmemory 32mb --maxmemory-policy lru --pack no
+    is OK cli CONFIG SET db-reserved-memory "$(echo {1..8}:10%)"
+    for db in {0..8}; do
+        store "$db" page: 10
+    done
+    eventually status_has 'leave over 5% of the memory unused'
+    is OK cli CONFIG SET db-reserved-memory ''
+    eventually not status_has 'memory unused'
+}
+
 @test "a reservation stays with the number of its database, and survives a restart" {
     start_node --maxmemory 16mb --maxmemory-policy noeviction --pack no --save-file "$BATS_TEST_TMPDIR/items"
     is OK cli CONFIG SET db-reserved-memory 1:50% maxmemory-policy allkeys-lru

@@ -206,7 +206,7 @@ static bool advise_on_reservations(const struct db_trends *trends, int databases
 
 static bool advise_on_overhead(const struct db_trends *trends, int databases, char text[DB_ADVICE_MAX])
 {
-    enum { PERCENT_MAX = 7 };
+    enum { PERCENT_MAX = 5 };
 
     (void)databases;
     if (trends->overhead_bytes <= trends->memory / 100 * PERCENT_MAX)
