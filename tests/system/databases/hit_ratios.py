@@ -15,6 +15,7 @@ from pathlib import Path
 sys.path.insert(1, str(Path(__file__).resolve().parents[2]))  # the directory tests/
 from lib.client import Client  # noqa: E402
 from lib.servers import Cluster, Corral  # noqa: E402
+from lib.waiting import until  # noqa: E402
 
 NODES, PACK, POLICIES = sys.argv[1], sys.argv[2], sys.argv[3:]
 MEGABYTES = 48 if NODES == "1" else 32  # of each node
@@ -52,6 +53,13 @@ def store(client: Client, keys: list[str], rng: random.Random) -> None:
         client("MSET", *(word for key in keys for word in (key, rng.choice(VALUES))))
 
 
+def await_compression(nodes: Cluster | Corral) -> None:
+    """Nodes compress only in their spare time. Without this wait, the results would depend on the load of the machine."""
+    for node in nodes.nodes if isinstance(nodes, Cluster) else [nodes]:
+        if node.is_running():
+            until("the values are compressed", lambda: node.info("memory")["packed_backlog_bytes"] == "0", pause=0.01)
+
+
 def hit_ratio(policy: str, megabytes: int, reserves: bool, job_reads: int | None = None) -> float:
     """In the second half of the run. The job writes two new keys for each read of the shop."""
     rng, job_rng, hits = random.Random(1), random.Random(2), 0
@@ -72,6 +80,8 @@ def hit_ratio(policy: str, megabytes: int, reserves: bool, job_reads: int | None
                 keys = [f"report:{turn}:{i}" for i in range(2 * BATCH)]
                 store(job, keys, job_rng)
                 job.pipeline([("TOUCH", *keys)] * job_reads)
+            if PACK != "no":
+                await_compression(nodes)
     return 100 * hits / (BATCH * (TURNS - TURNS // 2))
 
 
