@@ -462,7 +462,7 @@ enum access selector_check(const struct selector *s, const struct request_rights
 bool selector_allows_key_command(const struct selector *s, unsigned row, uint8_t db, struct slice key,
                                  unsigned use)
 {
-    return has_bit(s, row) && selector_allows_database(s, db) &&
+    return has_bit(s, row) && (s->all_databases || selector_allows_database(s, db)) &&
            (s->all_keys || allows_key(s, &(struct request_word){.name = key, .use = use}));
 }
 
