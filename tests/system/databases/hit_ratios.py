@@ -55,7 +55,8 @@ def store(client: Client, keys: list[str], rng: random.Random) -> None:
 
 def await_compression(nodes: Cluster | Corral) -> None:
     """Nodes compress only in their spare time. Without this wait, the results would depend on the load of the machine."""
-    for node in nodes.nodes if isinstance(nodes, Cluster) else [nodes]:
+    members: list[Corral] = [*nodes.nodes] if isinstance(nodes, Cluster) else [nodes]
+    for node in members:
         if node.is_running():
             until("the values are compressed", lambda: node.info("memory")["packed_backlog_bytes"] == "0", pause=0.01)
 
