@@ -20,6 +20,7 @@ static uint8_t *put_bytes(uint8_t *p, const void *bytes, size_t n)
 /* ---- headers ---- */
 
 #define EPOCH_BITS (((uint64_t)1 << 56) - 1)
+enum { HAS_LOCKS = 128 };
 
 /* What the frames of each kind may contain besides id and epoch. */
 static const struct shape {
@@ -50,7 +51,8 @@ bool peer_header_decode(const uint8_t *head, struct peer_header *out)
 
     *out = (struct peer_header){.length = get32(head),
                                 .kind = head[4],
-                                .dialect = head[5],
+                                .dialect = head[5] & (HAS_LOCKS - 1),
+                                .has_locks = head[5] & HAS_LOCKS,
                                 .db = head[6],
                                 .flags = head[7],
                                 .id = get32(head + 8),
@@ -60,7 +62,7 @@ bool peer_header_decode(const uint8_t *head, struct peer_header *out)
     if (shape == NULL || out->length < PEER_HEADER - PEER_LENGTH || peer_body(out) < shape->min_len ||
         peer_body(out) > shape->max_len)
         return false;
-    if (shape->asks ? out->dialect > PEER_BINARY : (out->dialect | out->db | out->flags) != 0)
+    if (shape->asks ? out->dialect > PEER_BINARY : (head[5] | out->db | out->flags) != 0)
         return false;
     return (shape->timed || out->time_ms == 0) &&
            (!shape->greets || (out->id == 0 && out->epoch == 0 && out->knows == 0));
@@ -77,7 +79,7 @@ uint8_t *peer_put_header(uint8_t *p, const struct peer_header *h, size_t body)
     patch_length(p, body);
     p += PEER_LENGTH;
     *p++ = h->kind;
-    *p++ = h->dialect;
+    *p++ = h->dialect | (h->has_locks ? HAS_LOCKS : 0);
     *p++ = h->db;
     *p++ = h->flags;
     p = put32(put32(p, h->id), h->time_ms);

@@ -5,6 +5,7 @@
  *
  *   4 length of what follows   1 kind   1 dialect   1 database   1 flags   4 id   4 time   8 epoch   body
  *
+ *   dialect  its highest bit is `has_locks`
  *   id     of the call. The asking node chooses it, and all frames about this call contain it
  *   time   in a REQUEST: the time until which executing it makes sense. With the flag PEER_BY_CLOCK, this is
  *          a time of the receiver's clock, otherwise the milliseconds that are left
@@ -99,6 +100,7 @@ enum peer_knows {
     /* What every supported version announces. Nodes of 0.4.0 test these bits one by one. */
     PEER_KNOWS_BASICS = 0xffe4,
     PEER_KNOWS_LASTING_MOVES = 1 << 16, /* it is newer than 0.4.0. The next release takes the next bit */
+    PEER_KNOWS_LOCKS = PEER_KNOWS_LASTING_MOVES,
     PEER_FEATURES = PEER_KNOWS_BASICS | PEER_KNOWS_LASTING_MOVES /* those of this version */
 };
 
@@ -158,6 +160,7 @@ enum peer_status {
 struct peer_header {
     uint32_t length; /* of everything behind the first four bytes */
     uint8_t kind, dialect, db, flags;
+    bool has_locks; /* the keys are locked for this request. Only for nodes with PEER_KNOWS_LOCKS */
     uint32_t id, time_ms;
     uint64_t epoch;
     union {

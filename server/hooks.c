@@ -32,6 +32,8 @@
 #include "server/nodes/remote/gather/gather.h"
 #include "server/nodes/remote/gather/several_nodes.h"
 #include "server/nodes/remote/gather/split_transaction.h"
+#include "server/nodes/remote/locks/lock_waits.h"
+#include "server/nodes/remote/locks/locking.h"
 #include "server/nodes/remote/lost_slots.h"
 #include "server/request/dispatch.h"
 #include "server/request/parse.h"
@@ -81,6 +83,18 @@ static void end_calls(struct worker *w, struct session *s, enum ending ending)
         queue_refuse(s, s->refused);
     else
         queue_leave(s);
+}
+
+static void end_locks(struct worker *w, struct session *s, enum ending ending)
+{
+    (void)ending;
+    locking_end(w, s);
+}
+
+static void end_lock_turn(struct worker *w, struct session *s, enum ending ending)
+{
+    (void)ending;
+    lock_waits_end(w, s);
 }
 
 static void end_trace(struct worker *w, struct session *s, enum ending ending)
@@ -149,6 +163,8 @@ static void end_backup(struct worker *w, struct session *s, enum ending ending)
 static const struct session_part parts[] = {
     {"another-node", HOLDS_GATHER, gather_holds, end_gather},
     {"another-node", HOLDS_FORWARDS, NULL, end_calls},
+    {NULL, HOLDS_LOCKS, locking_holds, end_locks},
+    {NULL, HOLDS_LOCK_TURN, NULL, end_lock_turn},
     {"a-fill", HOLDS_FILL, NULL, end_fill},
     {NULL, 0, NULL, end_leases},
     {"an-origin", HOLDS_WRITE, NULL, end_origin_write},
@@ -207,6 +223,11 @@ static void count_hang_up(struct server *server, const struct session *s)
         tally = s->gather->tally;
     if (tally != NULL || s->waiter.candidate_since_ms != 0)
         herd_note_disconnected(server, s, tally);
+}
+
+static bool may_be_served(struct exec *x, const struct command *command, const struct request *rq)
+{
+    return joint_serves(x, command, rq) && !lock_waits_delay_pop(x, command, rq);
 }
 
 /* ---- routes ---- */
@@ -320,6 +341,7 @@ const struct hooks hooks = {
     .answers_elsewhere = several_nodes_replied,
     .put_answers_before = several_nodes_put_before,
     .put_answers_left = several_nodes_put_rest,
+    .rewind_answers = several_nodes_rewind,
     .is_in_share = split_is_in_share,
     .begin_queued = split_begin,
     .end_queued = split_end,
@@ -346,7 +368,8 @@ const struct hooks hooks = {
     .begin_undo = undo_begin,
     .save_for_undo = undo_save_queued,
     .end_undo = undo_end,
-    .may_be_served = joint_serves,
+    .may_be_served = may_be_served,
+    .read_meets_lock = lock_waits_delay_read,
     .before_routes = before_routes,
     .after_routes = after_routes,
     .old_routes_released = old_routes_released,

@@ -66,7 +66,7 @@ static bool count_present(struct exec *x, const struct request *rq, struct read_
             present += look_at_key(x, &keys[k], used, &found);
         i += n;
     }
-    if (!moment_holds(set))
+    if (!moment_holds(x, rq, set))
         return false;
     reply_integer(x, present);
     return true;

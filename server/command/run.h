@@ -31,10 +31,10 @@ void command_alone_with_all(struct exec *x);
 void command_end_alone(struct exec *x);
 
 /* Returns true if other workers could use the keys of this request between two of its steps, and it has to
- * keep them out itself. In a cluster, MGET, MSET and the like are atomic only per key. */
+ * keep them out itself. */
 static inline bool command_has_rivals(const struct exec *x)
 {
-    return !x->alone && x->server->workers_len > 1 && x->worker->links == NULL;
+    return !x->alone && x->server->workers_len > 1;
 }
 
 /* For a change that must run alone only while the journal is on (journal/core/recording.h). Returns false

@@ -28,7 +28,7 @@ enum ending {
      * Called inside the gate, except if the reply came from another node and no handler ran
      * (queue_answer()). */
     ENDS_ANSWERED = HOLDS_FILL | HOLDS_POP | HOLDS_WRITE | HOLDS_GATHER | HOLDS_TRACE | HOLDS_JOINT |
-                    HOLDS_SLOW_JOB | HOLDS_SCAN,
+                    HOLDS_SLOW_JOB | HOLDS_SCAN | HOLDS_LOCK_TURN,
     /* The same, but session->producer writes the rest of the reply. For KEYS, it still needs the replies of
      * other nodes. */
     ENDS_IN_PIECES = ENDS_ANSWERED & ~HOLDS_GATHER,
@@ -170,6 +170,7 @@ struct hooks {
     size_t (*answers_elsewhere)(const struct exec *x);
     void (*put_answers_before)(struct exec *x);
     void (*put_answers_left)(struct exec *x);
+    void (*rewind_answers)(struct exec *x);
     /* These two do this for each queued request of an EXEC. begin_queued() returns true if this node has to
      * execute the request. It may have changed the words of the request. Then end_queued() completes the
      * reply. If begin_queued() returns false, the reply is complete already. */
@@ -203,6 +204,7 @@ struct hooks {
     void (*joint_recheck)(struct exec *x, struct slice name);
     bool (*keys_are_still_here)(struct exec *x);
     bool (*has_become_late)(struct exec *x);
+    bool (*read_meets_lock)(struct exec *x, const struct request *rq);
     bool (*fetches_key)(struct exec *x, struct slice name);
     /* Replies to a WATCH that another node has sent. */
     void (*tell_mark)(struct exec *x, struct slice name);

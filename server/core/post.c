@@ -281,6 +281,11 @@ void post_to(struct server *server, enum worker_msg_kind kind, struct blob *body
     send_to(server, &(struct worker_msg){.kind = kind, .body = body, .about = about}, to, n, deliver);
 }
 
+void post_wake(void *server, post_address to)
+{
+    post_to(server, WORKER_MSG_WAKE, NULL, 0, &to, 1);
+}
+
 void post_later(struct server *server, enum worker_msg_kind kind, struct blob *body, post_address about,
                 const post_address *to, size_t n)
 {

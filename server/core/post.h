@@ -112,9 +112,11 @@ void post_close(struct worker *worker);
  * caller keeps its pin. */
 void post_to(struct server *server, enum worker_msg_kind kind, struct blob *body, post_address about,
              const post_address *to, size_t n);
-/* The same, but the message first goes to the outbox of the calling worker. The worker sends it after the
- * current batch and before the replies of that batch. This is so cheap that it may be done under the lock of
- * a shard. */
+/* Wakes the waiting request of one client. */
+void post_wake(void *server, post_address to);
+/* Like post_to(), but the message first goes to the outbox of the calling worker. The worker sends it after
+ * the current batch and before the replies of that batch. This is so cheap that it may be done under the lock
+ * of a shard. */
 void post_later(struct server *server, enum worker_msg_kind kind, struct blob *body, post_address about,
                 const post_address *to, size_t n);
 /* Like post_to(), for a published message. */

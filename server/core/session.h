@@ -97,8 +97,10 @@ enum session_holds {
     HOLDS_SCAN = 1 << 9,     /* its SCAN waits for the joint node; joint/joint_scan.h */
     /* With HOLDS_JOINT: the only reason is that its hash tag is split. */
     HOLDS_SPLIT_TAG = 1 << 10,
+    HOLDS_LOCK_TURN = 1 << 11, /* it has an entry among the locks of keys; remote/locks/lock_waits.h */
+    HOLDS_LOCKS = 1 << 12,     /* it is part of a span, and so may be later ones; remote/locks/locking.h */
     HOLDS_OF_REQUEST = HOLDS_FILL | HOLDS_POP | HOLDS_WRITE | HOLDS_GATHER | HOLDS_TRACE | HOLDS_FORWARDS |
-                       HOLDS_JOINT | HOLDS_SLOW_JOB | HOLDS_SCAN
+                       HOLDS_JOINT | HOLDS_SLOW_JOB | HOLDS_SCAN | HOLDS_LOCK_TURN
 };
 enum park_outcome { PARK_FRESH, PARK_WOKEN, PARK_TIMED_OUT, PARK_UNBLOCKED };
 
@@ -251,6 +253,10 @@ struct session {
     struct queue *queue; /* requests that other nodes execute; remote/ask/queue.h */
     size_t asks_bytes;   /* the memory of all its questions to other nodes, with their replies */
     struct wait_budget budget;
+    struct locking *locking; /* with HOLDS_LOCKS */
+    uint64_t unlocked_until; /* its pipeline does not try to lock the requests before this position again */
+    bool has_locks;          /* the span has got its locks, and has not returned them */
+    bool was_fresh;          /* with HOLDS_LOCK_TURN: the request had not waited before */
     /* Its last delete or EXEC that needed a plan; remote/ask/late_delete.h */
     struct current_delete {
         uint64_t ends; /* counted like `position` */

@@ -54,6 +54,7 @@ struct origins;
 struct handover;
 struct loans;
 struct read_locks;
+struct key_locks;
 struct change_times;
 struct borrowed;
 struct joint_keys;
@@ -215,7 +216,8 @@ struct server {
     /* For transactions that read keys of several nodes: remote/snapshot/snapshot.h */
     struct change_times *change_times;
     struct read_locks *read_locks;
-    struct loans *loans; /* keys of this node of which other nodes have near copies; near/loans.h */
+    struct key_locks *key_locks; /* of requests for several nodes; near/key_locks.h */
+    struct loans *loans;         /* keys of this node of which other nodes have near copies; near/loans.h */
     /* Near copies that this node has of keys of other nodes; near/borrowed.h */
     struct borrowed *borrowed;
     /* Keys that the joint node serves in place of others; locations/joint_keys.h */

@@ -35,6 +35,8 @@
 #include "server/nodes/remote/ask/forward.h"
 #include "server/nodes/remote/copies/lend.h"
 #include "server/nodes/remote/ask/queue.h"
+#include "server/nodes/remote/gather/gather.h"
+#include "server/nodes/remote/locks/locking.h"
 #include "server/request/batch_run.h"
 #include "server/request/long_reads.h"
 #include "server/request/memcached.h"
@@ -628,12 +630,14 @@ static void __attribute__((noinline)) drop_parked(struct worker *w, struct sessi
 }
 
 /* Ends the wait of a request if it must not hold up others, and others are behind it. `end` is where it ends.
- * Returns true if it has to be executed again now. */
+ * Without a rule, a wait is not worth giving up locks either. Returns true if the request has to be executed
+ * again now. */
 static bool gives_way(const struct dispatch_input *in, size_t end)
 {
     struct session *s = in->session;
+    bool keeps_locks = s->has_locks && s->gather != NULL && !s->insists && !s->gather->insists;
 
-    if (!session_yields(s) || end >= in->len || (s->insists && !s->multiplexes))
+    if (!session_yields(s) || (!keeps_locks && (end >= in->len || (s->insists && !s->multiplexes))))
         return false;
     s->parked = PARK_NOT;
     s->yields = false;
@@ -750,5 +754,7 @@ enum dispatch_status dispatch(struct worker *w, struct dispatch_input *in)
     if (__builtin_expect(in->session->modes & SESSION_TRACKING, 0) && push_waits(w))
         push_deliver(w); /* the invalidations for its own writes leave together with their replies */
     in->session->position += in->consumed;
+    if (__builtin_expect(in->session->holding & HOLDS_LOCKS, 0))
+        locking_pause(w, in->session, in->session->position >= locking_ends(in->session));
     return status;
 }

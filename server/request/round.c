@@ -11,6 +11,7 @@
 #include "server/net/overload.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/link/link.h"
+#include "server/nodes/remote/locks/locking.h"
 #include "server/request/parse.h"
 #include "server/request/stages.h"
 
@@ -39,6 +40,11 @@ bool round_may_take(const struct exec *x, const struct entry *e)
            command_arity_ok(e->command->arity, e->request.argc) &&
            (!(x->session->modes & SESSION_LIMITED) || permit_at_once(x, e->command, &e->request) ||
             permit_quietly(x, e->command, &e->request));
+}
+
+bool round_find_reach(struct round *r, struct entry *e)
+{
+    return (r->reach = round_choose_reach(r->x, e)) != WAITS_FOR_LOCKS;
 }
 
 /* ---- steps and places ---- */
@@ -81,6 +87,8 @@ bool round_add_step(struct round *r, const struct command *c, uint32_t flags, ui
     uint16_t *bucket = &r->buckets[hash % ROUND_BUCKETS];
     struct step *last;
 
+    if (r->reach == REACHES_ONE_NODE && r->steps_len > 0 && node != r->steps[0].node)
+        return false;
     if (node == ROUTE_NOBODY || (r->steps_len == r->steps_cap && !grow_steps(r)))
         return false;
     /* Another worker may have moved the key to the joint node or back. */
@@ -368,7 +376,7 @@ enum take_result {
     ANSWERED /* a near copy has answered the first request, so no round begins */
 };
 
-static enum take_result take_remote(struct round *r, const struct entry *e, const struct key *key,
+static enum take_result take_remote(struct round *r, struct entry *e, const struct key *key,
                                     const struct kind *kind, uint16_t node)
 {
     struct exec *x = r->x;
@@ -379,14 +387,17 @@ static enum take_result take_remote(struct round *r, const struct entry *e, cons
 
     if (copy.data != NULL && e == r->first)
         return !(r->modes & SERVER_MONITORED) && near_give(x, e, copy, &read) ? ANSWERED : ENDS_ROUND;
-    if (!round_add_step(r, e->command, kind->flags, key->hash, node, &before))
+    if ((e == r->first && !round_find_reach(r, e)) ||
+        !round_add_step(r, e->command, kind->flags, key->hash, node, &before))
         return ENDS_ROUND;
     /* An earlier request may change the value, or see a newer one than that of the copy. */
-    if (copy.data != NULL && before == NULL && give_copy(r, e, node, copy, &read))
+    if (copy.data != NULL && before == NULL && r->reach != REACHES_ONE_NODE &&
+        give_copy(r, e, node, copy, &read))
         return TAKEN;
     if (before != NULL && (kind->flags & CMD_LASTS) && awaits_copy(r, e))
         return ENDS_ROUND;
-    if ((t = round_target(r, node)) == NULL || t->is_closed || (!t->keeps_order && e - r->first >= BATCH))
+    if ((t = round_target(r, node)) == NULL || t->is_closed ||
+        (!t->keeps_order && e - r->first >= (r->reach == REACHES_ONE_NODE ? 1 : BATCH)))
         return ENDS_ROUND;
     if ((before != NULL && before->is_deferred) ||
         (e->command->pushes && round_overtakes_write(r, t, round_fits_bundle(x, t, e))))
@@ -424,13 +435,20 @@ static enum take_result take_one_key(struct round *r, struct entry *e, const str
     return kind->blocks ? ENDS_ROUND : TAKEN;
 }
 
+static bool is_in_reach(const struct round *r, const struct entry *e)
+{
+    const struct session *s = r->x->session;
+
+    return s->locking == NULL || queue_place(s, e->end) <= locking_ends(s);
+}
+
 static enum take_result look_through(struct round *r, struct entry *e)
 {
     uint8_t room[COMMAND_KEY_ROOM];
     struct kind kind = {.again = false};
     enum take_result taken = TAKEN;
 
-    for (; taken == TAKEN && round_has_entry(r->x, e) && round_may_take(r->x, e); e++) {
+    for (; taken == TAKEN && round_has_entry(r->x, e) && is_in_reach(r, e) && round_may_take(r->x, e); e++) {
         struct key key = examine(r->x, e, &kind, room);
 
         r->steps_at = r->steps_end = r->steps_len;
@@ -444,7 +462,7 @@ static enum take_result look_through(struct round *r, struct entry *e)
     return taken;
 }
 
-/* Returns true if a near copy has answered the request. */
+/* Returns true if a near copy has answered the request, or if it waits for locks. */
 static bool __attribute__((noinline)) begin_round(struct exec *x, struct entry *e, unsigned modes)
 {
     struct session *s = x->session;
@@ -456,7 +474,7 @@ static bool __attribute__((noinline)) begin_round(struct exec *x, struct entry *
     r.modes = modes;
     r.mark = out_mark(x->out);
     r.runs = r.could_run = modes == SERVER_CLUSTER && x->server->standby == NULL && s->outcome == PARK_FRESH;
-    if (look_through(&r, e) == ANSWERED)
+    if (look_through(&r, e) == ANSWERED || r.reach == WAITS_FOR_LOCKS)
         return true;
     round_end_sending(&r);
     if (s->queue != NULL)
@@ -481,8 +499,8 @@ bool round_run(struct exec *x, struct entry *e, unsigned modes)
      * node since then, another node would take a second element, which no client would get. */
     if (x->asked != NULL || !queue_is_plain_if_permitted(x, 0) ||
         routes_all_here(x->server, x->worker->routes.routes) ||
-        (s->holding & (HOLDS_GATHER | HOLDS_JOINT | HOLDS_POP)) || session_waits_no_more(s) ||
-        !round_has_entry(x, e + 1))
+        (s->holding & (HOLDS_GATHER | HOLDS_JOINT | HOLDS_POP | HOLDS_LOCK_TURN)) || locking_is_for_one(s) ||
+        session_waits_no_more(s) || !round_has_entry(x, e + 1))
         return false;
     return begin_round(x, e, modes) || (s->queue != NULL && round_continue(x, e));
 }

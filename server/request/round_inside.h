@@ -28,11 +28,20 @@ struct target {
     unsigned last_place;
 };
 
+enum round_reach {
+    REACH_UNKNOWN, /* until the first request is sent */
+    REACHES_ONE_NODE,
+    REACHES_SPAN,
+    REACHES_ALL_NODES,
+    WAITS_FOR_LOCKS
+};
+
 /* While requests are being sent. Nothing in it outlasts the batch, except for the steps. */
 struct round {
     struct exec *x;
     unsigned modes;
     const struct entry *first;
+    enum round_reach reach; /* see rule 8 */
     struct step *steps;
     unsigned steps_len, steps_cap;
     unsigned steps_at, steps_end; /* those of the current request */
@@ -86,6 +95,14 @@ bool round_copy_part(struct round *r, const struct entry *e, uint16_t node, cons
  * Without `t`, it would be executed here. */
 bool round_overtakes_write(struct round *r, const struct target *t, bool bundled);
 
+/* Call it before the first request is taken. Returns false if it waits for locks. */
+bool round_find_reach(struct round *r, struct entry *e);
+
+/* ---- round_span.c ---- */
+
+/* `e` is the client's next request. Locks the keys of the next ones if that saves round trips. */
+enum round_reach round_choose_reach(struct exec *x, struct entry *e);
+
 /* ---- round_send.c ---- */
 
 /* Returns NULL if the round has too many nodes. */
@@ -113,6 +130,11 @@ void round_end_sending(struct round *r);
 
 /* ---- round_several.c ---- */
 
+/* Returns true for a request of which each node can get a part. */
+bool round_has_parts(const struct entry *e);
+/* Returns the EXEC of a transaction that has arrived completely, has only plain requests, and whose keys are
+ * all at their home, *node. Returns NULL for any other. */
+struct entry *round_find_exec(struct exec *x, struct entry *multi, uint16_t *node);
 /* Takes a request with several keys, or the transaction that begins with `e`. Returns the last entry that it
  * has taken, or NULL if the round ends. */
 struct entry *round_take_several(struct round *r, struct entry *e);

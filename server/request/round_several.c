@@ -59,7 +59,7 @@ struct part {
 };
 
 /* `gat` and `lease-get` have arguments or leases that need the stages. */
-static bool has_parts(const struct entry *e)
+bool round_has_parts(const struct entry *e)
 {
     const struct command *c = e->command;
 
@@ -139,7 +139,8 @@ static bool take_parts(struct round *r, const struct entry *e)
         t = round_target(r, s->node);
         if (!make_part(r, t, e, true, &p))
             return false;
-        if (!follows && round_copy_part(r, e, t->node, &p.request, &tickets))
+        if (!follows && (r->reach != REACHES_ONE_NODE || e == r->first) &&
+            round_copy_part(r, e, t->node, &p.request, &tickets))
             continue;
         if ((f = round_add(r, e, round_ask(r, t, p.bundled, e->command->flags), t->node)) == NULL)
             return false;
@@ -165,9 +166,7 @@ static bool is_plain(const struct entry *e)
            !keys_lack_words(c, &e->request);
 }
 
-/* Returns the EXEC of a transaction that has arrived completely, has only plain requests, and whose keys are
- * all at their home, *node. Returns NULL for any other. */
-static struct entry *find_exec(struct exec *x, struct entry *multi, uint16_t *node)
+struct entry *round_find_exec(struct exec *x, struct entry *multi, uint16_t *node)
 {
     struct key_place place = {0};
     size_t bytes = 0;
@@ -219,7 +218,7 @@ static void send_transaction(struct round *r, struct target *t, const struct for
     round_sent(r, t, f->ask, true, call);
 }
 
-/* Another worker may have moved a key since find_exec() has looked. */
+/* Another worker may have moved a key since round_find_exec() has looked. */
 static bool add_transaction_steps(struct round *r, const struct entry *multi, const struct entry *exec,
                                   uint16_t node)
 {
@@ -245,7 +244,7 @@ static struct entry *take_transaction(struct round *r, struct entry *multi)
     uint16_t node;
 
     if (atomic_load_explicit(&x->session->watched, memory_order_relaxed) > 0 ||
-        (exec = find_exec(x, multi, &node)) == NULL ||
+        (exec = round_find_exec(x, multi, &node)) == NULL ||
         (multi == r->first && (node == ROUTE_HERE || !round_has_entry(x, exec + 1))) ||
         !add_transaction_steps(r, multi, exec, node))
         return NULL;
@@ -272,9 +271,12 @@ struct entry *round_take_several(struct round *r, struct entry *e)
     if ((r->modes & (SERVER_STANDBY | SERVER_DISK | SERVER_ORIGINS | SERVER_MONITORED)) || r->has_script ||
         (e == r->first && r->x->session->outcome != PARK_FRESH))
         return NULL;
+    if ((e->command->handler != cmd_multi && !round_has_parts(e)) ||
+        (e == r->first && !round_find_reach(r, e)))
+        return NULL;
     if (e->command->handler == cmd_multi)
         return take_transaction(r, e);
-    return has_parts(e) && take_parts(r, e) ? e : NULL;
+    return take_parts(r, e) ? e : NULL;
 }
 
 bool round_resend_several(struct round *r, struct target *t, struct forward *f, struct entry *e)
@@ -290,7 +292,7 @@ bool round_resend_several(struct round *r, struct target *t, struct forward *f, 
         send_part(r, t, f, e, &p);
         return true;
     }
-    if ((exec = find_exec(r->x, e, &node)) == NULL || node != t->node ||
+    if ((exec = round_find_exec(r->x, e, &node)) == NULL || node != t->node ||
         would_push_too_early(r, t, e, exec) || !round_replace_ask(f, round_ask(r, t, false, CMD_WRITE)))
         return false;
     send_transaction(r, t, f, e, exec);

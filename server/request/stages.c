@@ -20,6 +20,7 @@
 #include "server/nodes/handover/joint/joint.h"
 #include "server/herd/herd.h"
 #include "server/nodes/locations/joint_keys.h"
+#include "server/nodes/near/key_locks.h"
 #include "server/nodes/near/loans.h"
 #include "server/nodes/near/read_locks.h"
 #include "server/push/events.h"
@@ -34,6 +35,8 @@
 #include "server/nodes/remote/ask/queue.h"
 #include "server/nodes/remote/copies/tracked.h"
 #include "server/nodes/remote/gather/several_nodes.h"
+#include "server/nodes/remote/locks/lock_waits.h"
+#include "server/nodes/remote/locks/locking.h"
 #include "server/nodes/remote/snapshot/snapshot_share.h"
 #include "server/request/round.h"
 #include "server/request/memcached.h"
@@ -326,10 +329,11 @@ static enum verdict bring_keys(struct passage *p)
                : GO_ON;
 }
 
-/* Before a key changes, waits for the transactions that have locked it, and ends its near copies. */
+/* Waits for the locks of other clients. Before a key changes, ends its near copies. */
 static enum verdict call_in_loans(struct passage *p)
 {
-    if (!share_admits(p->x, p->e->command, &p->e->request))
+    if (!lock_waits_admit(p->x, p->e->command, &p->e->request) ||
+        !share_admits(p->x, p->e->command, &p->e->request))
         return DONE;
     return lend_ready(p->x, p->e->command, &p->e->request) ? GO_ON : DONE;
 }
@@ -449,9 +453,17 @@ static inline bool is_ordinary(const struct exec *x, const struct entry *e, unsi
     const struct routes *routes = x->worker->routes.routes;
 
     return modes == SERVER_CLUSTER &&
-           (x->session->holding & ~(unsigned)(HOLDS_FORWARDS | HOLDS_TRANSACTION)) == 0 && routes != NULL &&
-           !routes->pulls && e->key.data != NULL && e->key.db == x->db && e->command->row_with == NULL &&
-           e->command->refused_in_cluster == NULL && !(e->command->flags & CMD_NOT_QUEUED);
+           (x->session->holding & ~(unsigned)(HOLDS_FORWARDS | HOLDS_TRANSACTION | HOLDS_LOCKS)) == 0 &&
+           routes != NULL && !routes->pulls && e->key.data != NULL && e->key.db == x->db &&
+           e->command->row_with == NULL && e->command->refused_in_cluster == NULL &&
+           !(e->command->flags & CMD_NOT_QUEUED);
+}
+
+static bool __attribute__((noinline)) is_locked(const struct exec *x, const struct entry *e, uint64_t hash)
+{
+    struct locked_key key = {hash, command_flags(e->command, &e->request) & CMD_WRITE};
+
+    return !locking_covers(x) && key_locks_cover(x->server->key_locks, key);
 }
 
 /* Returns true if this node serves a key of the request, and no stage would do anything about it. */
@@ -462,6 +474,7 @@ static inline __attribute__((always_inline)) bool is_simply_here(const struct ex
 
     return routes_holder(x->worker->routes.routes, slot) == ROUTE_HERE &&
            !joint_keys_in_slot(server->joint_keys, slot) &&
+           (!key_locks_may_cover(server->key_locks, hash) || !is_locked(x, e, hash)) &&
            (!(command_flags(e->command, &e->request) & CMD_WRITE) ||
             (!may_go_last(x, e) && !read_locks_cover(server->read_locks, hash) &&
              (!loans_watch_changes(server->loans, x->steady) ||
@@ -492,6 +505,26 @@ static bool declare_too(const struct exec *x, uint64_t hash)
     return !x->declares || gate_declare_too(x->server->gate, x->worker->index, hash);
 }
 
+/* With several workers, the request may wait for its claims. It then has to look at its keys again, and may
+ * have become late. Returns false in that case. */
+static bool run_with_claims(struct exec *x, struct entry *e)
+{
+    enum peer_status unused = PEER_OK, *status = x->asked != NULL ? &x->asked->status : &unused,
+                     before = *status;
+    bool is_late;
+
+    *status = PEER_OK;
+    if (joint_may_run(x, e->command, &e->request) && lend_ready(x, e->command, &e->request))
+        run_unobserved(x, e);
+    lend_done(x);
+    joint_done(x);
+    if (x->session->holding & HOLDS_LOCK_TURN)
+        lock_waits_end(x->worker, x->session);
+    is_late = *status != PEER_OK;
+    *status = before;
+    return !is_late;
+}
+
 /* Like stages_run_here(), for several keys. A write of much data or of kept keys may have to wait at the
  * gate, and its keys could leave meanwhile. */
 static bool run_several_here(struct exec *x, struct entry *e, unsigned modes)
@@ -514,6 +547,8 @@ static bool run_several_here(struct exec *x, struct entry *e, unsigned modes)
         if (!declare_too(x, hash) || !is_simply_here(x, e, hash, slot_of_key(name)))
             return false;
     }
+    if (command_has_rivals(x))
+        return run_with_claims(x, e);
     run_unobserved(x, e);
     return true;
 }
@@ -574,6 +609,8 @@ static void pass_stages(struct exec *x, struct entry *e, unsigned modes)
     if (modes & SERVER_CLUSTER) {
         lend_done(x);
         joint_done(x);
+        if (x->session->holding & HOLDS_LOCK_TURN)
+            lock_waits_done(x);
         x->waits_since = (instant){0};
         x->guard = NULL;
     }
@@ -608,6 +645,8 @@ void stages_run(struct exec *x, struct entry *e, unsigned modes)
     const struct forward *f;
 
     modes = stages_modes(x, modes);
+    if (__builtin_expect(x->session->holding & HOLDS_LOCKS, 0) && !locking_resume(x, e))
+        return;
     if (x->session->queue != NULL && round_continue(x, e))
         return;
     f = queue_first(x->session);

@@ -60,7 +60,8 @@ static void receive_calls(struct node *n, struct other_node *o)
 
     channel_receive(&o->link, n);
     while (channel_next_frame(&o->link, &h, &body)) {
-        if (h.kind == PEER_FORGET || h.kind == PEER_CONFIRM || o->calls_len == CALLS_MAX)
+        if (h.kind == PEER_FORGET || h.kind == PEER_CONFIRM || h.kind == PEER_UNLOCK ||
+            o->calls_len == CALLS_MAX)
             continue;
         for (unsigned i = 0; i < o->calls_len; i++)
             HOLDS(o->calls[i].id != h.id); /* rule 7 of link.h */

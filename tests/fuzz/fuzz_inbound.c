@@ -6,6 +6,7 @@
 #include "protocol/cut.h"
 #include "server/nodes/handover/move_inside.h"
 #include "server/nodes/inbound/inbound_inside.h"
+#include "server/nodes/remote/locks/lock_share.h"
 #include "server/sentinel/election.h"
 #include "tests/fuzz/whole_node.h"
 
@@ -81,6 +82,7 @@ static void check_answer(struct worker *w, const struct sent_call *call, struct 
     case PEER_BATCH: check_page(answer); break;
     case PEER_BUNDLE: check_bundle(call->body, answer); break;
     case PEER_BALLOT: HOLDS(master_ballot_take(answer, &ballot)); break;
+    case PEER_LOCK: HOLDS(answer.len % 8 == SHARE_ANSWER_BYTES && answer.data[0] <= SHARE_FAILED); break;
     case PEER_WATCH: HOLDS(answer.len == 4); break;
     case PEER_MOVE: HOLDS(call->body.len < MOVE_HEAD || answer.len >= MOVE_ANSWER_HEAD); break;
     case PEER_LEND:
@@ -154,8 +156,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *in, size_t len)
 
         if (step.kind == PEER_FORGET) /* the argument is the call */
             h = (struct peer_header){.kind = PEER_FORGET, .id = step.argument};
-        if (step.kind == PEER_CONFIRM) /* the argument counts the invalidations */
-            h = (struct peer_header){.kind = PEER_CONFIRM, .epoch = step.argument};
+        if (step.kind == PEER_CONFIRM || step.kind == PEER_UNLOCK) /* the argument is a count or a token */
+            h = (struct peer_header){.kind = step.kind, .epoch = step.argument};
         if (may_take_long(step.body))
             continue;
         calls[id++] = (struct sent_call){h, step.body, false};

@@ -118,7 +118,7 @@ pipeline() # PORT LINE...
 @test "a part of MSET whose reply is lost is not executed twice" {
     local before
 
-    start_pair
+    start_pair --keep '*' # a failed write of a cache key would be followed by a delete
     before=$(info_at 1 cluster_forward_served)
     run at 0 MSET "${K[0]}" value "${K[1]}" '!cut'
     [[ $output == CLUSTERDOWN* ]]

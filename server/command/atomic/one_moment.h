@@ -6,6 +6,8 @@
 #define CORRAL_ONE_MOMENT_H
 
 #include "server/command/arguments.h"
+#include "server/core/hooks.h"
+#include "server/core/state.h"
 #include "server/store/read_set.h"
 
 /* Reads the keys with moment_fetch(), and then asks moment_holds(). If that says no, it takes its reply back
@@ -26,9 +28,10 @@ static inline uint32_t moment_fetch(struct exec *x, const struct request *rq, ui
     return count;
 }
 
-static inline bool moment_holds(struct read_set *set)
+/* In a cluster, another client may have locked a key since the request has looked. */
+static inline bool moment_holds(struct exec *x, const struct request *rq, struct read_set *set)
 {
-    return set == NULL || read_set_end(set);
+    return set == NULL || (read_set_end(set) && (x->worker->links == NULL || !hooks.read_meets_lock(x, rq)));
 }
 
 #endif

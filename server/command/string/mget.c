@@ -43,9 +43,11 @@ static bool reply_values(struct exec *x, const struct request *rq, struct read_s
     put_values(x, rq, set, &rest);
     if (x->gathered != NULL && x->session->parked == PARK_NOT)
         hooks.put_answers_left(x);
-    holds = moment_holds(set) || x->session->parked != PARK_NOT;
+    holds = moment_holds(x, rq, set) || x->session->parked != PARK_NOT;
     if (!holds) { /* no load has begun yet, because protect_end() does this */
         x->several_keys = NULL;
+        if (x->gathered != NULL)
+            hooks.rewind_answers(x);
         out_cut(x->out, several.mark, several.pins);
     }
     if (holds && !protect_end(x, &several) && (rest.len > 0 || rest.failed))

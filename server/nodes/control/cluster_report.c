@@ -12,8 +12,9 @@
 #include "server/nodes/locations/joint_keys.h"
 
 /* The counters of workers that belong to the cluster report. counters.def says what they count. */
-static const char *const prefixes[] = {"link_",     "call_",     "forward_", "hints_", "near_",   "gather_",
-                                       "redirect_", "handover_", "batches_", "joint_", "joined_", "standby_"};
+static const char *const prefixes[] = {"link_",   "call_",     "forward_",  "hints_",   "near_",
+                                       "gather_", "redirect_", "handover_", "batches_", "joint_",
+                                       "joined_", "standby_",  "locks_"};
 
 struct sheet {
     struct cluster_figure *stats;

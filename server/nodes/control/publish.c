@@ -12,6 +12,7 @@
 #include "server/nodes/control/control_inside.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/loss/losses.h"
+#include "server/nodes/near/key_locks.h"
 #include "server/nodes/near/loans.h"
 
 /* ---- routes ---- */
@@ -335,6 +336,23 @@ void publish_follow(struct control *c)
 
 enum { LOANS_REST_MS = 3000 }; /* time without new loans, until the granule is claimed again */
 
+/* The next holder does not know about this node's locks. Returns true if they have ended within a moment. The
+ * caller then has to open the table again. Otherwise, it closes shortly before the granule is claimed again.
+ */
+static bool end_locks(struct key_locks *locks, instant now)
+{
+    enum { MAX_WAIT_MS = 20, CLOSES_AFTER_MS = 600, OPENS_AFTER_MS = 1500 };
+
+    key_locks_close(locks, (instant){0}, (instant){INT64_MAX});
+    (void)key_locks_sweep(locks, now, NULL, NULL);
+    while (key_locks_some(locks) && since(clock_steady(), now).ms < MAX_WAIT_MS)
+        nanosleep(&(struct timespec){.tv_nsec = 200 * 1000}, NULL);
+    if (!key_locks_some(locks))
+        return true;
+    key_locks_close(locks, after(now, (span){CLOSES_AFTER_MS}), after(now, (span){OPENS_AFTER_MS}));
+    return false;
+}
+
 /* Tries to stop serving the given granules, so that another node can have them. Returns false if a worker
  * is in a long batch and may still serve them. Waiting for this worker would cost this node its leases. So
  * the granules stay, and will be claimed again. */
@@ -343,6 +361,7 @@ bool publish_let_go(void *owner, bool *granules)
     struct control *c = owner;
     instant now = clock_steady();
     struct routes *r;
+    bool is_followed;
 
     /* The next holder does not know about this node's loans. So the granules stay until all loans have
      * ended. */
@@ -353,6 +372,10 @@ bool publish_let_go(void *owner, bool *granules)
         return false;
     if (c->straggles || (r = make_routes(cluster_state(c->cluster))) == NULL)
         return false;
+    if (!end_locks(c->server->key_locks, now)) {
+        routes_unpin(&(const struct routes *){r});
+        return false;
+    }
     if (c->before_closing == NULL)
         c->before_closing = routes_pin_current(c->server);
     count_changes(c->before_closing, r);
@@ -361,7 +384,9 @@ bool publish_let_go(void *owner, bool *granules)
     hooks.before_routes(c->server, c->before_closing, r);
     c->manifest.is_current = false;
     routes_close(r, granules);
-    if (routes_publish(c->server, r) && hooks.may_go(c->server, granules, true))
+    is_followed = routes_publish(c->server, r);
+    key_locks_close(c->server->key_locks, (instant){0}, (instant){0});
+    if (is_followed && hooks.may_go(c->server, granules, true))
         return true;
     publish_again(c);
     return false;

@@ -13,7 +13,7 @@ static bool run(struct worker *w, const struct inbound *inbound, unsigned i, uns
     const struct command *c = e->command;
 
     if (c == NULL || (c->asks != ASK_BY_KEYS && !several_nodes_knows(c)) || (c->flags & CMD_OF_SESSION) ||
-        !round_order_admits(&inbound->round_order, x, e) ||
+        !round_order_admits(&inbound->round_order, x, x->asked, e) ||
         inbound_has_line(x, inbound, &w->batch->asked[i], e))
         return false;
     x->first_key = e->key;

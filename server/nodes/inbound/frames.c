@@ -29,6 +29,9 @@
 #include "server/nodes/remote/gather/gather.h"
 #include "server/nodes/remote/link/detour.h"
 #include "server/nodes/remote/link/link.h"
+#include "server/nodes/remote/locks/lock_share.h"
+#include "server/nodes/remote/locks/locking.h"
+#include "server/nodes/near/key_locks.h"
 #include "server/nodes/remote/transaction_frame.h"
 #include "server/net/memory.h"
 #include "server/nodes/remote/link/guard_wire.h"
@@ -71,8 +74,8 @@ static void assume_user(struct worker *w, struct inbound *inbound, struct sessio
     struct slice line = asked->kind == PEER_TRANSACTION ? transaction_frame_user(rq->data) : rq->data;
 
     user_unpin(&s->user);
-    if (asked->kind == PEER_BUNDLE || s->dialect != DIALECT_RESP || line.len == 0 ||
-        (asked->flags & PEER_LOCAL))
+    if (asked->kind == PEER_BUNDLE || asked->kind == PEER_LOCK || s->dialect != DIALECT_RESP ||
+        line.len == 0 || (asked->flags & PEER_LOCAL))
         return;
     if (inbound->script_user == NULL || inbound->script_user->line == NULL ||
         !slice_equals(slice_of(inbound->script_user->line), line)) {
@@ -167,7 +170,7 @@ static enum took take_requests(struct worker *w, struct batch *b, const struct p
 }
 
 /* The commands of a transaction are read when it is executed. Until then, the request is an EXEC, and its
- * data are the bytes of these commands. */
+ * data are the bytes of these commands. A LOCK counts as a PING, because it uses no items. */
 static enum took take_transaction(struct worker *w, struct batch *b, const struct peer_header *header,
                                   struct slice body)
 {
@@ -182,7 +185,7 @@ static enum took take_transaction(struct worker *w, struct batch *b, const struc
             return TOOK_BROKEN;
     }
     e->request = (struct request){.argv = b->words + b->words_len, .argc = 1, .argv_max = 1, .data = body};
-    e->request.argv[0] = slice_of("exec");
+    e->request.argv[0] = slice_of(header->kind == PEER_LOCK ? "ping" : "exec");
     e->status = PARSE_DONE;
     e->repeats = false;
     b->asked[b->len] = (struct asked){.header = *header, .status = PEER_OK, .parts = 1};
@@ -195,13 +198,15 @@ static enum took take_transaction(struct worker *w, struct batch *b, const struc
  * once. */
 static bool is_for_batch(const struct peer_header *header)
 {
-    return header->kind == PEER_REQUEST || header->kind == PEER_BUNDLE || header->kind == PEER_TRANSACTION;
+    return header->kind == PEER_REQUEST || header->kind == PEER_BUNDLE || header->kind == PEER_TRANSACTION ||
+           header->kind == PEER_LOCK;
 }
 
 static enum took take(struct worker *w, struct batch *b, const struct peer_header *header, struct slice body)
 {
-    return header->kind == PEER_TRANSACTION ? take_transaction(w, b, header, body)
-                                            : take_requests(w, b, header, body);
+    return header->kind == PEER_TRANSACTION || header->kind == PEER_LOCK
+               ? take_transaction(w, b, header, body)
+               : take_requests(w, b, header, body);
 }
 
 /* A worker that serves waiting clients has closed the gate for all keys, not just for some. */
@@ -293,6 +298,10 @@ static enum took take_frame(struct worker *w, struct inbound *inbound, const str
 
     if (!inbound->proven)
         return inbound_greet(w, inbound, header, body) ? TOOK_OTHER : TOOK_BROKEN;
+    if (header->kind == PEER_UNLOCK) {
+        key_locks_release(w->server->key_locks, (struct lock_id){inbound->node, header->epoch});
+        return TOOK_OTHER;
+    }
     if (inbound->ends) {
         if (header->kind != PEER_FORGET && header->kind != PEER_CONFIRM)
             inbound_put_status(&w->out, w, header, PEER_CLOSING);
@@ -301,6 +310,7 @@ static enum took take_frame(struct worker *w, struct inbound *inbound, const str
     switch (header->kind) {
     case PEER_REQUEST:
     case PEER_BUNDLE:
+    case PEER_LOCK:
     case PEER_TRANSACTION: return take(w, w->batch, header, body);
     case PEER_FORGET:
         if (header->id == PEER_NO_CALL && header->epoch != 0 && inbound->link->session.got_lease)
@@ -470,8 +480,12 @@ static bool answer(struct worker *w, const struct inbound *inbound, struct entry
         ; /* the request has waited in the middle of its work */
     else if (asked->header.kind == PEER_TRANSACTION)
         inbound_transaction(x, e);
+    else if (asked->header.kind == PEER_LOCK)
+        lock_share_serve(x, e->request.data);
     else if (peer_command_allowed(x, e))
         entry_run(x, e);
+    if (s->holding & HOLDS_LOCKS)
+        locking_pause(w, s, s->parked == PARK_NOT);
     produce(x, mark, pinned);
     x->asked = NULL;
     /* sends the invalidations for its changes while this client still counts as their writer */
@@ -521,7 +535,8 @@ static bool relays_reads(struct conn *c)
 static void tell_if_here(struct worker *w, struct conn *c)
 {
     struct remote_request *remote = request_of(c);
-    bool is_here = c->session.parked != PARK_CALL && !relays_reads(c) && !inbound_is_delayed(c);
+    bool is_here = c->session.parked != PARK_CALL && !relays_reads(c) && !inbound_is_delayed(c) &&
+                   remote->asked.header.kind != PEER_LOCK;
 
     /* After its key has arrived, it may go on to wait for a fill. The asking node can end that wait. */
     if (is_here && (!remote->waits_here || (session_yields(&c->session) && !remote->yields)))
@@ -598,7 +613,7 @@ static bool answer_in_order(struct worker *w, struct inbound *inbound, struct en
     bool alive = true, executed = false;
 
     if (((asked->header.marks & PEER_FOLLOWS) && !pipeline_order_may_run(&inbound->pipeline_order, line)) ||
-        ((asked->header.marks & PEER_IN_ROUND) && !round_order_admits(&inbound->round_order, x, e))) {
+        ((asked->header.marks & PEER_IN_ROUND) && !round_order_admits(&inbound->round_order, x, asked, e))) {
         inbound_put_status(x->out, w, &asked->header, PEER_ALONE);
     } else if (inbound_has_line(x, inbound, asked, e) ||
                (w->has_dictionary && line != 0 && inbound_delay(w, inbound, e, asked))) {
@@ -718,7 +733,8 @@ static unsigned execute_batch(struct worker *w, struct inbound *inbound, struct 
     if ((is_void = batch_is_void(w, true)))
         replace_answers(w, inbound, done, mark, pins);
     (void)batch_leave(w, true, is_void);
-    counter_add(x->counters, forward_served, done);
+    for (unsigned i = 0; i < done; i++)
+        counter_add(x->counters, forward_served, w->batch->asked[i].header.kind != PEER_LOCK);
     return done;
 }
 

@@ -16,6 +16,7 @@
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/queue.h"
 #include "server/nodes/remote/link/link.h"
+#include "server/nodes/remote/locks/lock_share.h"
 #include "server/nodes/remote/waits_check.h"
 #include "server/tls/channel.h"
 #include "server/tls/seal.h"
@@ -284,6 +285,7 @@ void inbound_close(struct conn *link)
     }
     if (inbound->spare != NULL)
         conn_close(inbound->spare);
+    lock_share_lose_link(link->worker, &link->session);
     link->inbound = NULL;
     if (inbound->proven)
         atomic_fetch_sub_explicit(&link->worker->server->links, 1, memory_order_relaxed);

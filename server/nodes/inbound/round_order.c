@@ -1,5 +1,6 @@
 #include "server/nodes/inbound/round_order.h"
 
+#include "server/herd/protect.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/late_delete.h"
 
@@ -74,10 +75,41 @@ static bool would_overtake(const struct round_order *order, struct exec *x, cons
     return shared != 0 || (effects.pushes && order->has_write);
 }
 
-bool round_order_admits(const struct round_order *order, struct exec *x, const struct entry *e)
+struct rules {
+    const struct exec *x;
+    bool cover_all;
+};
+
+static void check_rule(void *arg, struct slice name)
 {
-    return order->bytes <= ROUND_REPLY_BYTES &&
-           !(order->has_gap && (late_delete_is_handed_back(x, e) || would_overtake(order, x, e)));
+    struct rules *rules = arg;
+
+    rules->cover_all = rules->cover_all && protect_has_rule(rules->x, name);
+}
+
+static bool reads_keys_with_rules(struct exec *x, const struct entry *e)
+{
+    const struct command *c = e->command;
+    struct rules rules = {x, true};
+
+    if (!protect_on(x) || c == NULL || e->key.data == NULL || !command_arity_ok(c->arity, e->request.argc) ||
+        !((c->flags & CMD_READONLY) || ((c->flags & CMD_SHOWS) && c->writes == WRITES_TIME)))
+        return false;
+    keys_each(x, c, &e->request, check_rule, &rules);
+    return rules.cover_all;
+}
+
+static bool may_pass_gap(const struct round_order *order, struct exec *x, const struct asked *asked,
+                         const struct entry *e)
+{
+    return (asked->header.has_locks || (!order->has_stop && reads_keys_with_rules(x, e))) &&
+           !late_delete_is_handed_back(x, e) && !would_overtake(order, x, e);
+}
+
+bool round_order_admits(const struct round_order *order, struct exec *x, const struct asked *asked,
+                        const struct entry *e)
+{
+    return order->bytes <= ROUND_REPLY_BYTES && (!order->has_gap || may_pass_gap(order, x, asked, e));
 }
 
 void round_order_leave_out(struct round_order *order, struct exec *x, const struct entry *e)
@@ -85,6 +117,7 @@ void round_order_leave_out(struct round_order *order, struct exec *x, const stru
     struct effects effects = effects_of(x, e);
 
     order->has_gap = true;
+    order->has_stop |= x->session->parked == PARK_NOT || !x->session->insists;
     order->has_write |= effects.writes;
     for (unsigned i = 0; i < ROUND_FILTER_WORDS; i++)
         order->keys[i] |= effects.keys[i];

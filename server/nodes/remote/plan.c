@@ -16,6 +16,7 @@
 #include "server/nodes/remote/gather/several_nodes.h"
 #include "server/nodes/remote/gather/split_transaction.h"
 #include "server/nodes/remote/link/detour.h"
+#include "server/nodes/remote/locks/locking.h"
 #include "server/nodes/remote/redirect.h"
 #include "server/nodes/remote/snapshot/snapshot.h"
 
@@ -296,6 +297,8 @@ static struct plan choose(struct exec *x, struct entry *e)
         plan = postponed(x, plan);
     else if (atomic_load_explicit(&x->server->modes, memory_order_relaxed) & SERVER_BEHIND)
         plan = while_behind(x, e, plan);
+    if (e->command->asks == ASK_BY_QUEUE && plan.where != PLAN_SPLIT && locking_is_for_one(x->session))
+        locking_end(x->worker, x->session); /* its keys have moved, and the joint node may need them */
     if (f != NULL && plan.where != PLAN_NODE) {
         wait_left_goes_on_here(x);
         queue_pop(x->session);
@@ -303,15 +306,33 @@ static struct plan choose(struct exec *x, struct entry *e)
     return plan;
 }
 
-static bool is_ready(struct exec *x, const struct command *command, struct request **rq,
-                     enum plan_where where)
+/* The joint node could not fetch locked keys for the share with a borrowed one. So it gets the whole
+ * transaction. */
+static bool lock_split(struct exec *x, const struct entry *e)
 {
+    struct transaction *t = x->session->transaction;
+
+    if (x->session->gather != NULL)
+        return true;
+    if (!locking_ready(x, e))
+        return false;
+    if (!locking_has_hidden_key(x->session) || t->needs_joint_node)
+        return true;
+    locking_end(x->worker, x->session);
+    t->needs_joint_node = true;
+    return false;
+}
+
+static bool is_ready(struct exec *x, const struct entry *e, struct request **rq, enum plan_where where)
+{
+    const struct command *command = e->command;
+
     switch (where) {
     case PLAN_HERE:
     case PLAN_NODE: return true;
     case PLAN_JOINT: return hooks.joint_ready(x, command, *rq);
-    case PLAN_PARTS: return several_nodes_ready(x, command, rq);
-    case PLAN_SPLIT: return split_ready(x);
+    case PLAN_PARTS: return several_nodes_ready(x, e, rq);
+    case PLAN_SPLIT: return lock_split(x, e) && split_ready(x);
     case PLAN_SNAPSHOT: return snapshot_ready(x);
     case PLAN_ALL: return everywhere_ready(x, command, rq);
     case PLAN_ADMIN: return admin_all_ready(x, command, rq);
@@ -327,15 +348,24 @@ static bool writes_at_several(const struct entry *e, enum plan_where where)
                                    (command_flags(e->command, &e->request) & CMD_WRITE));
 }
 
+static bool needs_joint_node(const struct exec *x, const struct plan *plan)
+{
+    return (plan->where == PLAN_SNAPSHOT || plan->where == PLAN_SPLIT) &&
+           x->session->transaction->needs_joint_node;
+}
+
 bool plan_begin(struct exec *x, struct entry *e, struct request **rq, struct plan *plan)
 {
+    bool needed_joint_node;
+
     CHECK(x->gathered == NULL);
     *plan = choose(x, e);
+    needed_joint_node = needs_joint_node(x, plan);
     if (x->server->standby != NULL && writes_at_several(e, plan->where))
         protection_news_note_write(x, NOBODY);
-    if (is_ready(x, e->command, rq, plan->where))
+    if (is_ready(x, e, rq, plan->where))
         return true;
-    if (plan->where == PLAN_SNAPSHOT && x->session->transaction->needs_joint_node)
+    if (!needed_joint_node && needs_joint_node(x, plan))
         return plan_begin(x, e, rq, plan);
     if (x->session->parked == PARK_NOT) /* the request was answered */
         gather_end(x->session);

@@ -161,7 +161,7 @@ static bool names_key_with_rule(const struct exec *x, const struct transaction *
 }
 
 /* Returns true if each node should execute its part, although the joint node could execute the whole. This
- * takes less time and spreads the load, but other clients may see one part before another. A key with a rule
+ * takes less time and spreads the load, but a failure may leave it half done. A key with a rule
  * of herd-protect is a copy, so it stays at its node, too. */
 static bool prefers_split(const struct exec *x, const struct transaction *t)
 {
@@ -185,7 +185,8 @@ static bool is_split_or_refused(struct exec *x, const struct transaction *t, con
 {
     if (!transactions_may_join(x))
         return place->many_homes;
-    return (place->many_homes || place->many_slots) && prefers_split(x, t) && may_be_split(x, t);
+    return !t->needs_joint_node && (place->many_homes || place->many_slots) && prefers_split(x, t) &&
+           may_be_split(x, t);
 }
 
 /* Returns true if the joint node can execute the transaction. It does not know what the client watches here,
@@ -259,7 +260,7 @@ struct plan plan_of_transaction(struct exec *x)
     expected_follow(x, t);
     if (keys_are_broken(x, t))
         return (struct plan){.where = PLAN_HERE};
-    if (t->is_share)
+    if (t->is_share || (x->asked != NULL && x->asked->header.has_locks)) /* locked keys cannot be fetched */
         return plan_of_share(x, t);
     place = place_of(x, t, everywhere_in_queue(t));
     if (x->asked == NULL && option_live(x->options, cluster_transactions) == REFUSE)

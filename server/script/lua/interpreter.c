@@ -20,6 +20,7 @@
 #include "server/net/flow/growth.h"
 #include "server/net/group_io.h"
 #include "server/nodes/handover/joint/joint.h"
+#include "server/nodes/remote/locks/lock_waits.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/push/monitor.h"
 #include "server/push/park.h"
@@ -735,6 +736,8 @@ static bool begin_alone(const struct interpreter *i, struct exec *x, const struc
 
     if (call == NULL || (x->server->workers_len == 1 && x->worker->links == NULL))
         return command_begin_alone(x);
+    if (!i->run.keeps_to_keys && !lock_waits_admit_script(x))
+        return false;
     command = command_find(call->rq->argv[0]);
     is_simple = i->run.keeps_to_keys && !may_wait_for_node(x, command, call->rq);
     if (!command_begin_alone_for(x, command, call->rq, is_simple ? REACH_OWN_KEYS : REACH_ANY_KEYS))

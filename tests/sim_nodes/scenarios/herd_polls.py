@@ -51,7 +51,7 @@ def overlapping_loads(s):
     def visit(number):
         sleep(number * 0.05)
         if missed := caches[number].send("GETLEASE", key, "MISSED") if number < 10 else caches[number]("GET", key) is None:
-            sleep(0.5)
+            sleep(0.49)  # ends just before another reader comes
             caches[number]("SET", key, "row of %d" % number)
         return bool(missed)
 

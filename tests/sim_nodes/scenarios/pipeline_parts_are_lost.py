@@ -18,8 +18,11 @@ def writes_fail_in_time(s, client):
     near, far = s.key_of(1, "lost:"), s.key_of(2, "lost:")
     client("MSET", near, "old", far, "old")
     sleep(0.01)
-    with s.routes([(2, 1)], cuts=1), s.within(3.1):
+    with s.routes([(1, 2)], latency=0.02):
+        locked = s.info(1, "cluster_locks_taken")
         client.send(["MGET", near, far], ["MULTI"], ["DEL", far], ["EXEC"], *[["DEL", near, far]] * COUNT, ["INCR", far])
+        s.until(lambda: s.info(1, "cluster_locks_taken") > locked, look=0.001)
+    with s.routes([(2, 1)], cuts=1), s.within(3.1):
         replies = [client.reply() for _ in range(COUNT + 5)]
     assert replies[:3] == [["old", None], "OK", "QUEUED"], replies
     assert all(reply.startswith("-CLUSTERDOWN") for reply in replies[3:]), replies

@@ -1,5 +1,5 @@
 """Nothing overtakes a script of its own pipeline, and the script overtakes nothing, whichever keys it turns out to use.
-Scripts with a proof still share one round trip."""
+Scripts with a proof still share their round trips."""
 import itertools
 
 from scenarios.common.scripts import first_run
@@ -18,5 +18,5 @@ def play(s):
         replies = client.pipeline([["GET", next(keys[2])], ["SET", earlier, "old"], *first_run(client, form, DROP, tag),
                                    ["GET", read], ["SET", later, "new"]])
         assert replies == [None, "OK", 1, None, "OK"] and s.read(1, [earlier, later]) == [None, "new"], (tag_home, page_home)
-    with s.within(0.05):
+    with s.within(0.12):
         assert client.pipeline(["EVAL", SIMPLE, 1, next(keys[k])] for k in [1, 2, 3] * 5) == [1] * 15

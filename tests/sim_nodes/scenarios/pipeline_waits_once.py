@@ -121,10 +121,11 @@ def replies_stay_bounded(s):
     key, client = s.key_of(3, "hash:"), s.client(1)
     client("HSET", key, "field", LARGE * 10)
     before = s.info(3, "keyspace_hits")
-    assert s.ask_alone(2, "CLIENT", "PAUSE", 100, "WRITE") == "OK"
-    client.send(["SET", s.key_of(2), 1], *[["HGETALL", key]] * 200)
-    sleep(0.05)
-    assert s.info(3, "keyspace_hits") - before == 3
+    with s.routes([(2, 1)], latency=0.04):
+        client.send(["SET", s.key_of(2), 1], *[["HGETALL", key]] * 100, ["GET", s.key_of(2)], *[["HGETALL", key]] * 100)
+        s.until(lambda: s.info(3, "keyspace_hits") > before, look=0.001)
+        sleep(0.02)
+        assert s.info(3, "keyspace_hits") - before == 3
     client.close()
 
 

@@ -86,7 +86,7 @@ def fan_outs_share_round_trips(s):
 
 
 def push_beside_paused_push(s):
-    """The push at node 3 overtakes the one at node 2, but PUBLISH does not."""
+    """Neither the push at node 3 nor PUBLISH overtakes the push at node 2."""
     for number, fan_out in enumerate(FAN_OUTS):
         name, client, subscriber = "beside:%d:" % number, s.client(1), s.client(1)
         paused, free = s.key_of(2, name), s.key_of(3, name)
@@ -95,10 +95,10 @@ def push_beside_paused_push(s):
         with s.frozen(1):  # the network may split the pipeline, and only requests that were read together can overtake
             client.send(*fan_out(paused), *fan_out(free), ["PUBLISH", name, "done"])
             sleep(0.01)
-        s.until(lambda: s.ask(3, "EXISTS", free) == 1, look=0.01)
-        assert s.ask(2, "EXISTS", paused) == 0
+        sleep(0.2)
+        assert s.ask(3, "EXISTS", free) == 0
         subscriber.receive()
-        assert s.ask(2, "EXISTS", paused) == 1
+        assert s.ask(2, "EXISTS", paused, free) == 2
 
 
 def push_behind_other_writes(s):

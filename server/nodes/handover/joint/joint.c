@@ -8,6 +8,7 @@
 #include "server/core/state.h"
 #include "server/core/transaction.h"
 #include "server/command/refuse.h"
+#include "server/net/conn.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/handover/joint/joint_inside.h"
@@ -20,6 +21,7 @@
 #include "server/nodes/remote/ask/wait_left.h"
 #include "server/nodes/remote/gather/everywhere_now.h"
 #include "server/nodes/remote/gather/split_transaction.h"
+#include "server/nodes/remote/locks/lock_waits.h"
 #include "server/nodes/remote/snapshot/snapshot.h"
 #include "server/nodes/handover/joint/hosting.h"
 #include "server/core/hooks.h"
@@ -52,7 +54,8 @@ uint16_t joint_place(struct worker *w, uint8_t db, struct slice name, uint16_t h
     clock_sample_now(&now);
     state =
         joint_keys_guest(w->server->joint_keys, db, name, &w->routes.routes->view->members[holder].id, &now);
-    if (state == GUEST_NOT)
+    /* The home does not send a locked key until the request with the lock has been there. */
+    if (state == GUEST_NOT || (state == GUEST_COMES && w->serving != NULL && w->serving->session.has_locks))
         return holder;
     if (state != GUEST_COMES)
         joint_renew(w, holder, &now);
@@ -579,7 +582,8 @@ bool joint_still_here(struct exec *x)
 
     if (links == NULL || links->joint->placed.command == NULL || x->worker->routes.routes == NULL)
         return true;
-    if (joint_script_waits(x, links->joint->placed.command, links->joint->placed.request))
+    if (!lock_waits_admit(x, links->joint->placed.command, links->joint->placed.request) ||
+        joint_script_waits(x, links->joint->placed.command, links->joint->placed.request))
         return false;
     if (links->joint->placed.command->asks == ASK_BY_QUEUE &&
         (!joint_script_may_write(x) || (has_script(x->session->transaction) && !joint_script_may_begin(x))))

@@ -14,6 +14,7 @@
 #include "server/nodes/locations/joint_keys.h"
 #include "server/nodes/remote/ask/forward.h"
 #include "server/nodes/remote/copies/lend.h"
+#include "server/nodes/remote/locks/lock_waits.h"
 #include "server/base/lock.h"
 #include "server/core/hooks.h"
 #include "server/journal/core/standby_records.h"
@@ -418,7 +419,8 @@ static bool may_leave(struct worker *w, const struct node_question *q, const str
     if (place != JOINT_KEYS_HOME)
         return place == JOINT_KEYS_AWAY && node_id_equals(&recipient, asker);
     return !joint_keys_is_closed(j, routes_granule(r, slot_of_key(name)), w->steady) &&
-           !is_held_for_flush(w, q) && handover_is_settled(w, key) && lend_is_over(w, key);
+           !is_held_for_flush(w, q) && handover_is_settled(w, key) && !lock_waits_pin(w, q, key) &&
+           lend_is_over(w, key);
 }
 
 /* A question may arrive long after its sender has lost the granule of its host, for example after a
@@ -430,6 +432,13 @@ static bool is_from_holder(const struct routes *r, const struct node_question *q
     return holder < ROUTE_HERE && node_id_equals(&r->view->members[holder].id, q->from);
 }
 
+static void keep_locked_key(struct worker *w, const struct node_question *q, const struct key *key,
+                            struct out *out)
+{
+    joint_keys_stays(w->server->joint_keys, key->db, key_slice(key));
+    move_give_no_item(q, out, TAKEN_LATER);
+}
+
 /* Gives a key to the joint node. If it cannot leave now, the joint node has to ask again. */
 static void serve_join_key(struct worker *w, const struct node_question *q, const struct key *key,
                            uint64_t number, struct out *out, size_t begun)
@@ -438,8 +447,10 @@ static void serve_join_key(struct worker *w, const struct node_question *q, cons
     struct slice name = {key->data, key->len};
     size_t most = (size_t)option_live(w->exec.options, joined_keys_max);
     uint64_t host = q->terms != NULL && store_keeps(w->server->store, key->db, name) ? q->terms->host : 0;
+    bool was_home;
 
     joint_begin_alone(w, key);
+    was_home = joint_keys_place(j, key->db, name, &(struct node_id){0}) == JOINT_KEYS_HOME;
     /* The item may still be at the previous node, because this one has no room for it. */
     if (joint_is_busy(w) || (host != 0 && !is_from_holder(w->routes.routes, q, host)) ||
         !may_leave(w, q, key))
@@ -447,6 +458,8 @@ static void serve_join_key(struct worker *w, const struct node_question *q, cons
     else if (!joint_keys_leaves(j, key->db, name, q->from, number, store_scan_place(w->server->store, key),
                                 most, host))
         move_give_no_item(q, out, TAKEN_LATER);
+    else if (was_home && lock_waits_pin(w, q, key)) /* by another worker, at this moment */
+        keep_locked_key(w, q, key, out);
     else if (!(host != 0 ? send_noted(w, q, key, number, out, begun) : send_item(w, q, key, out, begun)))
         joint_keys_stays(j, key->db, name);
     else if (host == 0)

@@ -11,6 +11,7 @@
 #include "server/nodes/control/control.h"
 #include "server/nodes/remote/copies/tracked.h"
 #include "server/nodes/remote/link/link.h"
+#include "server/nodes/remote/locks/locking.h"
 
 /* The pause before a question is sent again doubles with each attempt. New routes end it. */
 enum { PAUSE_FIRST_MS = 5, PAUSE_MAX_MS = 100 };
@@ -241,6 +242,7 @@ struct call_options ask_options(const struct exec *x, struct ask *a, enum peer_k
                              .dialect = call_dialect(s),
                              .db = (uint8_t)s->db,
                              .flags = (s->modes & SESSION_NO_TOUCH ? PEER_NO_TOUCH : 0) | tracked_flags(x, s),
+                             .has_locks = locking_covers(x),
                              .max_wait_ms = left > 0 ? (uint32_t)left : 1,
                              .through = a->through,
                              .stays = !a->repeats,

@@ -4,6 +4,8 @@
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/queue.h"
 #include "server/nodes/remote/gather/gather.h"
+#include "server/nodes/remote/link/detour.h"
+#include "server/nodes/remote/locks/lock_share.h"
 
 enum { ROUND_TRIP_MS = 10 };
 
@@ -33,13 +35,29 @@ static void check_key(void *arg, struct slice name)
     c->some_are_here |= keys_holder(c->x->worker, c->x->db, name) == ROUTE_HERE;
 }
 
-static bool has_waited(const struct exec *x, const struct forward *f)
+/* A guard would spare only some keys of a request. So a short wait for moving or locked keys, which happens
+ * in a healthy cluster, does not count for a request with several. */
+static bool has_met_fault(const struct exec *x, instant arrived)
 {
     const struct gather *g = gather_of(x);
+    bool is_lost = wait_budget_is_charged(x);
+
+    for (uint32_t i = 0; g != NULL && i < g->parts_len; i++)
+        is_lost |= g->parts[i]->lost || g->parts[i]->through;
+    return is_lost || since(x->steady, arrived).ms >= lock_max_silence(x).ms ||
+           is_before(x->steady, late_delete_turn(x->worker));
+}
+
+static bool has_waited(const struct exec *x, const struct entry *e, const struct forward *f)
+{
+    const struct gather *g = gather_of(x);
+    instant arrived = x->session->deleting.arrived;
 
     if (g != NULL)
-        return g->failures > 0 || since(x->steady, x->session->deleting.arrived).ms >= ROUND_TRIP_MS;
-    return f != NULL && f->ask->tries > 0;
+        return (g->failures > 0 || since(x->steady, arrived).ms >= ROUND_TRIP_MS) &&
+               has_met_fault(x, arrived);
+    return f != NULL && f->ask->tries > 0 &&
+           (e->command->asks != ASK_BY_QUEUE || f->ask->lost || has_met_fault(x, arrived));
 }
 
 static bool is_late(struct exec *x, const struct entry *e, bool waited)
@@ -71,7 +89,7 @@ static bool look_for_client(struct exec *x, const struct entry *e, const struct 
     int64_t max_wait_ms = option_live(x->options, cluster_forward_timeout) - 2 * LATE_DELETE_MS;
 
     late_delete_begin(x, e, f);
-    if (!is_late(x, e, has_waited(x, f)))
+    if (!is_late(x, e, has_waited(x, e, f)))
         return false;
     d->guard.goes_last =
         !wait_budget_is_charged(x) && !x->worker->finishing && since(x->steady, d->arrived).ms < max_wait_ms;
@@ -83,7 +101,9 @@ static bool look_for_client(struct exec *x, const struct entry *e, const struct 
  * example as a relay, is not handed back, so it gets its guard here. */
 static bool look_for_node(struct exec *x, const struct entry *e)
 {
-    if (delete_guard_of(x) == NULL && gather_of(x) != NULL && is_late(x, e, true)) {
+    if (delete_guard_of(x) == NULL && gather_of(x) != NULL &&
+        ((x->asked->header.flags & PEER_HOPS) == HOPS_BY_ANOTHER || has_met_fault(x, gather_of(x)->began)) &&
+        is_late(x, e, true)) {
         x->asked->guard =
             (struct delete_guard){.locks_after = clock_items(), .goes_last = !wait_budget_is_charged(x)};
         x->asked->header.marks |= PEER_GUARDED;

@@ -12,6 +12,7 @@
 #include "server/core/transaction.h"
 #include "server/herd/refresh.h"
 #include "server/nodes/control/routes.h"
+#include "server/nodes/near/key_locks.h"
 #include "server/nodes/near/loans.h"
 #include "server/push/park.h"
 #include "server/nodes/remote/ask/forward.h"
@@ -140,6 +141,11 @@ enum peer_status lend_serve(struct worker *w, const struct node_question *q, str
     answer = lend(w, &key, name, &loan, false, &ms);
     if (answer == LOANS_BE_ALONE)
         answer = lend_alone(w, &key, name, &loan, h->db, &ms);
+    if (answer == LOANS_LENT &&
+        key_locks_cover(w->server->key_locks, (struct locked_key){.hash = key.hash})) {
+        loans_returned(w->server->loans, &loan);
+        answer = LOANS_REFUSED;
+    }
     if (answer == LOANS_REFUSED)
         ms = 0;
     else

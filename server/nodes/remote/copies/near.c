@@ -468,6 +468,30 @@ struct slice near_find_part(struct exec *x, const struct command *c, const struc
     return (struct slice){n->reply.data, n->reply.len};
 }
 
+uint64_t near_tickets(struct exec *x, const struct command *c, const struct request *rq)
+{
+    struct worker *w = x->worker;
+    struct clock_sample now;
+    uint64_t sum = 0, ticket;
+
+    if (!may_use_copies(x, c, rq))
+        return 0;
+    for (uint32_t i = 1; i < rq->argc; i++) {
+        uint64_t mark = mark_of(store_key_in(x->store, x->db, rq->argv[i]));
+
+        if (routes_holder(w->routes.routes, slot_of_key(rq->argv[i])) == ROUTE_HERE)
+            continue;
+        if (!borrowed_may_have(w->server->borrowed, mark, max_copies(w)))
+            return 0;
+        if (sum == 0)
+            clock_sample_now(&now);
+        if ((ticket = borrowed_ticket(w->server->borrowed, mark, max_copies(w), &now)) == 0)
+            return 0;
+        sum += ticket;
+    }
+    return sum;
+}
+
 /* Cuts the reply for this key off that for its part. Returns false if it has none. */
 static bool cut_for_key(const struct part *p, const struct part_key *key, struct slice *left,
                         struct slice *one)

@@ -45,6 +45,9 @@ void near_answered(struct worker *w, const struct near_read *read, struct slice 
  * pass the holder's reply to near_part_answered(). */
 struct slice near_find_part(struct exec *x, const struct command *command, const struct request *part,
                             uint16_t holder, uint64_t *tickets);
+/* For a whole multi-get. Returns 0 unless all its keys of other nodes are borrowed. If two calls return the
+ * same number, none of these keys has changed in between. */
+uint64_t near_tickets(struct exec *x, const struct command *command, const struct request *rq);
 void near_part_answered(struct exec *x, const struct command *command, const struct request *part,
                         uint64_t tickets, struct slice reply);
 

@@ -16,6 +16,7 @@
 #include "server/nodes/remote/ask/remote_misses.h"
 #include "server/nodes/remote/copies/tracked.h"
 #include "server/nodes/remote/gather/gather.h"
+#include "server/nodes/remote/locks/locking.h"
 #include "server/store/eviction/moved.h"
 
 bool several_nodes_knows(const struct command *command)
@@ -119,13 +120,39 @@ static void keep_copies(struct exec *x, struct gather *g, const struct command *
     }
 }
 
+/* The part of this node does not count, because it runs last, and has changed nothing while it waits. */
+static bool has_begun(const struct gather *g)
+{
+    for (uint32_t i = 0; g != NULL && i < g->parts_len; i++) {
+        if (g->parts[i]->state != ASK_OPEN || g->parts[i]->lost)
+            return true;
+    }
+    return false;
+}
+
+/* Returns true if the request has to try to get locks before it goes to more than one node. */
+static bool lacks_locks(const struct exec *x)
+{
+    return x->session->dialect == DIALECT_RESP && x->session->locking == NULL && !locking_covers(x) &&
+           !(x->server->modes & SERVER_BEHIND) && !has_begun(gather_of(x));
+}
+
+static bool has_several_holders(const struct gather *g)
+{
+    uint32_t k = 1;
+
+    while (k < g->keys && g->from[k] == g->from[0])
+        k++;
+    return k < g->keys;
+}
+
 /* Finds the holder of each key, and sends the parts that were not sent yet. Returns true if some keys have
  * no holder or could not be sent. */
 static bool ask(struct exec *x, struct gather *g, const struct command *command, const struct request *rq)
 {
     struct key_words keys = command_keys(command, rq);
     uint32_t round = g->parts_len;
-    bool open = false;
+    bool open = false, is_giving_up = false;
 
     x->session->forwarded_lease |= command->leases;
     for (uint32_t k = 0; k < g->keys; k++) {
@@ -138,6 +165,7 @@ static bool ask(struct exec *x, struct gather *g, const struct command *command,
             hooks.joint_recheck(x, key);
         holder = x->server->modes & SERVER_BEHIND ? ROUTE_NOBODY : keys_holder(x->worker, x->db, key);
         if (is_given_up(x, g, g->from[k], key, holder)) {
+            is_giving_up = true;
             if (g->from[k] == FROM_HERE) /* the key has left this node meanwhile */
                 g->from[k] = FROM_OPEN;
             continue;
@@ -147,6 +175,10 @@ static bool ask(struct exec *x, struct gather *g, const struct command *command,
             g->insists = (g->tally = herd_tally(x->server, exec_meant_db(x, x->db), key)) != NULL;
         g->may_block_itself |= g->insists && remote_misses_may_block_itself(x, key);
         open |= g->from[k] == FROM_OPEN;
+    }
+    if (has_several_holders(g) && lacks_locks(x) && !is_giving_up) { /* another worker has just moved a key */
+        gather_restart(x, g);
+        return true;
     }
     for (uint32_t i = round; i < g->parts_len; i++) {
         several_nodes_write(g, command, rq, 0, (uint16_t)i, &g->words);
@@ -287,6 +319,11 @@ void several_nodes_put_rest(struct exec *x)
 {
     put_elsewhere(x);
     CHECK(x->gathered->at >= x->gathered->keys);
+}
+
+void several_nodes_rewind(struct exec *x)
+{
+    (void)several_nodes_begin(x->gathered, x->gathered->keys, true);
 }
 
 /* ---- replies that are a number or OK ---- */
@@ -470,14 +507,59 @@ struct gather *several_nodes_new(struct exec *x, const struct command *command, 
     return g;
 }
 
-bool several_nodes_ready(struct exec *x, const struct command *command, struct request **rq)
+/* ---- locks ---- */
+
+/* A loan keeps a key from changing, like a lock. So if near copies have all keys of other nodes, only those
+ * of this node are locked. Returns false if that is not so. */
+static bool is_answered_by_copies(struct exec *x, const struct entry *e)
 {
+    const struct request *rq = &e->request;
+    uint64_t tickets = near_tickets(x, e->command, rq);
+    bool has_all = true;
+    struct gather *g;
+
+    if (tickets == 0 || !locking_try_here(x, e))
+        return false;
+    g = several_nodes_new(x, e->command, rq);
+    for (uint32_t k = 0; g != NULL && k < g->keys; k++) {
+        g->from[k] = gather_from(x, g, 0, keys_holder(x->worker, x->db, rq->argv[k + 1]));
+        has_all &= g->from[k] != FROM_OPEN;
+    }
+    for (uint32_t i = 0; g != NULL && has_all && i < g->parts_len; i++) {
+        several_nodes_write(g, e->command, rq, 0, (uint16_t)i, &g->words);
+        has_all = answer_from_copies(x, g->parts[i], e->command, &g->words);
+    }
+    if (g != NULL && has_all && near_tickets(x, e->command, rq) == tickets)
+        return true;
+    gather_end(x->session);
+    locking_end(x->worker, x->session);
+    return false;
+}
+
+/* Keys that had one holder may have got several while the request looked for it. Returns false if it waits.
+ */
+static bool lock_keys(struct exec *x, const struct entry *e)
+{
+    struct key_place place = {0};
+
+    if (!lacks_locks(x))
+        return true;
+    keys_place(x, e->command, &e->request, &place);
+    if (!place.many_holders)
+        return true;
+    gather_end(x->session);
+    return (!place.joint_keys && is_answered_by_copies(x, e)) || locking_ready(x, e);
+}
+
+bool several_nodes_ready(struct exec *x, const struct entry *e, struct request **rq)
+{
+    const struct command *command = e->command;
     bool shows = command->asks == ASK_HOLDERS_LIST || command->asks == ASK_HOLDERS_HITS;
     struct key_words keys = command_keys(command, *rq);
-    struct gather *g = gather_of(x);
+    struct gather *g;
     bool open;
 
-    if (g == NULL && (g = several_nodes_new(x, command, *rq)) == NULL)
+    if (!lock_keys(x, e) || ((g = gather_of(x)) == NULL && (g = several_nodes_new(x, command, *rq)) == NULL))
         return false;
     open = ask(x, g, command, *rq);
     g->is_cut_off = open && is_cut_off(x, command, *rq);

@@ -11,8 +11,10 @@
  *
  * If the holder of some keys does not reply in time, a read reports these keys as missing, or fails if one of
  * them is kept. A write returns an error although a part of it may have been executed. The same goes for all
- * keys of a holder that cannot get one of these keys back from the joint node. Other clients may change a key
- * while the other keys are handled, as on a single node. */
+ * keys of a holder that cannot get one of these keys back from the joint node.
+ *
+ * The keys are locked meanwhile (locks/locking.h), except for memcached, which promises no atomic multi-get.
+ */
 #ifndef CORRAL_SEVERAL_NODES_H
 #define CORRAL_SEVERAL_NODES_H
 
@@ -25,7 +27,8 @@ bool several_nodes_knows(const struct command *command);
 /* For requests with keys on several nodes, and for such requests that are under way. Returns true if the
  * handler should run with *rq, which may now be another request; call several_nodes_end() afterwards. Returns
  * false if the request was answered, or has to wait. */
-bool several_nodes_ready(struct exec *x, const struct command *command, struct request **rq);
+struct entry;
+bool several_nodes_ready(struct exec *x, const struct entry *e, struct request **rq);
 void several_nodes_end(struct exec *x, const struct command *command);
 
 /* Begins the gather of such a request, for a caller that has sent its parts before. Returns NULL if memory
@@ -40,6 +43,8 @@ size_t several_nodes_replied(const struct exec *x);
  * several_nodes_put_rest() appends those after the last one. */
 void several_nodes_put_before(struct exec *x);
 void several_nodes_put_rest(struct exec *x);
+/* Goes back to the first reply, because an MGET outside of a transaction begins again. */
+void several_nodes_rewind(struct exec *x);
 
 /* ---- for split_transaction.c, which does the same with each request of a transaction ---- */
 

@@ -1,9 +1,8 @@
 /* split_transaction.h - splits transactions whose keys are on several nodes: each node executes its share.
  *
  * Many programs use MULTI only to send many commands at once, so refusing such transactions would break them.
- * Each node executes its share without interruption. Between the shares of two nodes, other clients may
- * change keys, as between two keys of an MSET. If a client uses WATCH, it expects more than that, so its
- * transaction is refused (plan_transaction.c).
+ * Each node executes its share without interruption, and the keys are locked until all have done so
+ * (locks/locking.h). A transaction after WATCH is never split (plan_transaction.c).
  *
  * All other nodes first get their shares at the same time. When their replies have arrived, EXEC runs for
  * the keys of this node and puts each reply in its place. */

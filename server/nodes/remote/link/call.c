@@ -235,9 +235,10 @@ static void send_before_end(struct link *l, const uint8_t frame[PEER_HEADER])
     l->ends_at += PEER_HEADER;
 }
 
-static void send_forget(struct link *l, uint32_t id, uint64_t epoch)
+/* Sends a frame that has no body, and gets no answer. */
+static void tell(struct link *l, enum peer_kind kind, uint32_t id, uint64_t epoch)
 {
-    struct peer_header h = {.kind = PEER_FORGET, .id = id, .epoch = epoch};
+    struct peer_header h = {.kind = (uint8_t)kind, .id = id, .epoch = epoch};
     uint8_t frame[PEER_HEADER];
 
     if (l->state != LINK_UP)
@@ -252,7 +253,7 @@ static void send_forget(struct link *l, uint32_t id, uint64_t epoch)
 /* Tells the other node to drop a request, because its answer is not needed any more. */
 static void say_forget(struct link *l, uint32_t id)
 {
-    send_forget(l, id, epoch_of(l->links));
+    tell(l, PEER_FORGET, id, epoch_of(l->links));
 }
 
 static uint32_t node_bit(const struct link *l)
@@ -273,8 +274,17 @@ void calls_client_gone(struct worker *w, const struct session *s)
 
     for (struct link *l = w->links->by_node; l != NULL; l = l->hh.next) {
         if ((s->asked_nodes & node_bit(l)) && l->out.len < full)
-            send_forget(l, PEER_NO_CALL, s->id);
+            tell(l, PEER_FORGET, PEER_NO_CALL, s->id);
     }
+}
+
+void calls_unlock(struct worker *w, const struct node_id *node, uint64_t token)
+{
+    struct link *l;
+
+    HASH_FIND(hh, w->links->by_node, node, sizeof *node, l);
+    if (link_takes(l, PEER_UNLOCK))
+        tell(l, PEER_UNLOCK, PEER_NO_CALL, token);
 }
 
 void calls_withdraw_parked(struct link *l)
@@ -636,6 +646,7 @@ void calls_stamp(struct link *l)
 
         CHECK(peer_cut(frame, l->out.len - at, &h, &body) == PEER_FRAME);
         put_time(l, &h, after(now, peer_clock_left(h.time_ms, now)));
+        h.has_locks &= link_takes(l, PEER_LOCK);
         peer_put_header(frame, &h, body.len);
     }
 }
@@ -719,6 +730,7 @@ struct call *call_room(struct worker *w, uint16_t to, size_t size, const struct 
         return NULL;
     }
     h.id = c->id;
+    h.has_locks = o->has_locks && (l->state != LINK_UP || link_takes(l, PEER_LOCK));
     if (o->silence_timeout_ms > 0 && o->silence_timeout_ms < o->max_wait_ms && l->met)
         deadline = after(w->steady, (span){o->silence_timeout_ms});
     if (o->guard != NULL) {

@@ -71,6 +71,7 @@ struct call_options {
     uint8_t db;                /* the number of the session's database, as clients know it */
     uint8_t flags;             /* PEER_NO_TOUCH, PEER_LOCAL */
     uint8_t marks;             /* enum peer_marks */
+    bool has_locks;            /* see struct peer_header */
     uint8_t hops;              /* how many nodes have already forwarded the request */
     uint32_t max_wait_ms;      /* how long to wait for the reply, from now on */
     /* If the link is silent for this long, the call ends as lost, and the other node does not execute it
@@ -135,6 +136,8 @@ void call_forget(struct call **call);
 
 /* Returns the bit in session->asked_nodes for the node that gets this call. `call` may be NULL. */
 uint32_t call_node_bit(const struct call *call);
+/* Sends an UNLOCK. If the link is not up, the lock has ended with it. */
+void calls_unlock(struct worker *w, const struct node_id *node, uint64_t token);
 /* Tells these nodes that the client has disconnected, so that other clients can take over its leases. */
 void calls_client_gone(struct worker *w, const struct session *s);
 

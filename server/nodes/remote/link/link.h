@@ -157,6 +157,7 @@ struct link {
      * in ticks. 0: the link is not silent. */
     int64_t silent_since_ms;
     struct link_path path;
+    bool has_guests; /* so the other node has said in its last answer to a LOCK */
     /* For tracked.c. */
     bool tracks;   /* this node needs the invalidations that arrive over this link */
     bool watching; /* this node has asked whether the other one still sends them, and waits for the answer */

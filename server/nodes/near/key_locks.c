@@ -1,0 +1,368 @@
+#include "server/nodes/near/key_locks.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include <utlist.h>
+
+#include "server/base/check.h"
+#include "server/base/lock.h"
+#include "server/base/pages.h"
+#include "server/base/table.h"
+
+enum { SWEEP_MS = 10, SUSPICIOUS_MS = 2 * KEY_LOCKS_LOOK_MS /* most locks end much earlier */ };
+
+/* One key of an entry. Those with similar hashes form a list, with the latest one first. */
+struct key_hold {
+    struct key_hold *next, *prev;
+    struct lock_entry *entry;
+    struct locked_key key;
+};
+
+struct lock_entry {
+    struct lock_id id;
+    UT_hash_handle hh;
+    enum lock_kind kind;
+    bool is_granted;
+    uint64_t place; /* in the order of arrival */
+    uint64_t waiter;
+    const void *link;
+    instant granted_at, until;
+    uint64_t *nodes;
+    size_t nodes_len, holds_len;
+    struct key_hold holds[]; /* followed by the nodes */
+};
+
+struct key_locks {
+    struct key_locks_filter filter;
+    _Atomic uint64_t tokens;
+    pthread_mutex_t mutex;
+    struct lock_entry *entries; /* by id, and in the order of arrival */
+    unsigned scripts;
+    uint64_t places;
+    instant closed_from, closed_until, swept;
+    void (*wake)(void *arg, uint64_t waiter);
+    void *wake_arg;
+};
+
+struct key_locks *key_locks_new(void (*wake)(void *arg, uint64_t waiter), void *arg)
+{
+    struct key_locks *l = pages_reserve_struct(sizeof *l);
+
+    if (l == NULL)
+        return NULL;
+    pthread_mutex_init(&l->mutex, NULL);
+    l->tokens = (uint64_t)clock_now_us(); /* other nodes may still have locks of an earlier process */
+    l->wake = wake;
+    l->wake_arg = arg;
+    return l;
+}
+
+void key_locks_free(struct key_locks **locks)
+{
+    struct key_locks *l = *locks;
+    struct lock_entry *e, *next;
+
+    *locks = NULL;
+    if (l == NULL)
+        return;
+    e = l->entries;
+    HASH_CLEAR(hh, l->entries);
+    for (; e != NULL; e = next) {
+        next = e->hh.next;
+        free(e);
+    }
+    pthread_mutex_destroy(&l->mutex);
+    pages_release(l, sizeof *l);
+}
+
+uint64_t key_locks_token(struct key_locks *l)
+{
+    return atomic_fetch_add_explicit(&l->tokens, 1, memory_order_relaxed) & (UINT64_MAX >> 8);
+}
+
+/* ---- conflicts ---- */
+
+static struct key_hold *_Atomic *bucket_of(struct key_locks *l, uint64_t hash)
+{
+    return &l->filter.buckets[hash % KEY_LOCKS_BUCKETS];
+}
+
+static bool clashes(const struct key_hold *h, struct locked_key key)
+{
+    return h->key.hash == key.hash && (h->key.writes || key.writes);
+}
+
+static bool is_granted_span(const struct lock_entry *e)
+{
+    return e->kind == LOCK_OF_SPAN && e->is_granted;
+}
+
+static bool is_covered(struct key_locks *l, struct locked_key key)
+{
+    const struct key_hold *h = *bucket_of(l, key.hash);
+
+    while (h != NULL && !(clashes(h, key) && is_granted_span(h->entry)))
+        h = h->next;
+    return h != NULL;
+}
+
+static bool is_ahead(const struct lock_entry *other, const struct lock_entry *e)
+{
+    return other != e && (other->is_granted || other->place < e->place);
+}
+
+static bool has_kind_ahead(const struct key_locks *l, const struct lock_entry *e, enum lock_kind kind)
+{
+    const struct lock_entry *other = l->entries;
+
+    while (other != NULL && !(other->kind == kind && is_ahead(other, e)))
+        other = other->hh.next;
+    return other != NULL;
+}
+
+static bool has_key_ahead(struct key_locks *l, const struct key_hold *own)
+{
+    const struct key_hold *h = *bucket_of(l, own->key.hash);
+
+    while (h != NULL && !(clashes(h, own->key) && is_ahead(h->entry, own->entry)))
+        h = h->next;
+    return h != NULL;
+}
+
+static bool has_turn(struct key_locks *l, const struct lock_entry *e)
+{
+    if (e->kind == LOCK_OF_SCRIPT)
+        return !has_kind_ahead(l, e, LOCK_OF_SPAN);
+    for (const struct key_hold *h = e->holds; h < e->holds + e->holds_len; h++) {
+        if (e->kind == LOCK_OF_SPAN ? has_key_ahead(l, h) : is_covered(l, h->key))
+            return false;
+    }
+    return e->kind == LOCK_OF_WAITER || l->scripts == 0 || !has_kind_ahead(l, e, LOCK_OF_SCRIPT);
+}
+
+bool key_locks_cover(struct key_locks *l, struct locked_key key)
+{
+    if (!key_locks_may_cover(l, key.hash))
+        return false;
+    LOCKED(&l->mutex);
+    return is_covered(l, key);
+}
+
+/* ---- entries ---- */
+
+static struct lock_entry *find(const struct key_locks *l, struct lock_id id)
+{
+    struct lock_entry *e;
+
+    HASH_FIND(hh, l->entries, &id, sizeof id, e);
+    return e;
+}
+
+/* A key that a request names many times must not make its list long. */
+static void add_key(struct key_locks *l, struct lock_entry *e, struct locked_key key)
+{
+    struct key_hold *first = *bucket_of(l, key.hash), *h;
+
+    for (h = first; h != NULL && h->entry == e; h = h->next) {
+        if (h->key.hash == key.hash) {
+            h->key.writes |= key.writes;
+            return;
+        }
+    }
+    h = &e->holds[e->holds_len++];
+    *h = (struct key_hold){.entry = e, .key = key};
+    DL_PREPEND(first, h);
+    atomic_store_explicit(bucket_of(l, key.hash), first, memory_order_release);
+}
+
+static struct lock_entry *add(struct key_locks *l, const struct lock_request *rq)
+{
+    struct lock_entry *e =
+        malloc(sizeof *e + rq->keys_len * sizeof *e->holds + rq->nodes_len * sizeof *e->nodes);
+
+    if (e == NULL)
+        return NULL;
+    *e = (struct lock_entry){
+        .id = rq->id, .kind = rq->kind, .place = l->places++, .link = rq->link, .nodes_len = rq->nodes_len};
+    HASH_ADD(hh, l->entries, id, sizeof e->id, e);
+    if (e->hh.tbl == NULL) {
+        free(e);
+        return NULL;
+    }
+    e->nodes = (void *)(e->holds + rq->keys_len);
+    for (size_t i = 0; i < rq->nodes_len; i++)
+        e->nodes[i] = rq->nodes[i];
+    for (size_t i = 0; i < rq->keys_len; i++)
+        add_key(l, e, rq->keys[i]);
+    l->scripts += e->kind == LOCK_OF_SCRIPT;
+    return e;
+}
+
+static void wake_if_ready(struct key_locks *l, struct lock_entry *e)
+{
+    if (e->waiter == 0 || e->waiter == LOCK_POLLS || !has_turn(l, e))
+        return;
+    l->wake(l->wake_arg, e->waiter);
+    e->waiter = 0;
+}
+
+static void remove_entry(struct key_locks *l, struct lock_entry *e)
+{
+    bool concerns_scripts = l->scripts > 0;
+
+    HASH_DEL(l->entries, e);
+    l->scripts -= e->kind == LOCK_OF_SCRIPT;
+    if (is_granted_span(e))
+        CHECK(l->filter.granted-- > 0);
+    for (struct key_hold *h = e->holds; h < e->holds + e->holds_len; h++) {
+        struct key_hold *first = *bucket_of(l, h->key.hash);
+
+        DL_DELETE(first, h);
+        atomic_store_explicit(bucket_of(l, h->key.hash), first, memory_order_release);
+    }
+    for (const struct key_hold *own = e->holds; own < e->holds + e->holds_len; own++) {
+        for (const struct key_hold *h = *bucket_of(l, own->key.hash); h != NULL; h = h->next) {
+            if (clashes(h, own->key))
+                wake_if_ready(l, h->entry);
+        }
+    }
+    for (struct lock_entry *other = concerns_scripts ? l->entries : NULL; other != NULL;
+         other = other->hh.next)
+        wake_if_ready(l, other);
+    free(e);
+}
+
+static bool is_closed(const struct key_locks *l, instant now)
+{
+    return !is_before(now, l->closed_from) && is_before(now, l->closed_until);
+}
+
+/* A waiter's keys may have changed since its entry was made, because some of them have moved. */
+static bool is_any_covered(struct key_locks *l, const struct lock_request *rq)
+{
+    size_t i = 0;
+
+    while (i < rq->keys_len && !is_covered(l, rq->keys[i]))
+        i++;
+    return i < rq->keys_len;
+}
+
+enum lock_result key_locks_take(struct key_locks *l, const struct lock_request *rq, instant now)
+{
+    struct lock_entry *e;
+    LOCKED(&l->mutex);
+
+    if (rq->kind == LOCK_OF_WAITER && !is_any_covered(l, rq))
+        return LOCK_GRANTED;
+    if ((rq->kind == LOCK_OF_SPAN && is_closed(l, now)) ||
+        ((e = find(l, rq->id)) == NULL && (e = add(l, rq)) == NULL))
+        return LOCK_REFUSED;
+    if (e->kind == LOCK_OF_WAITER && rq->kind == LOCK_OF_SCRIPT) {
+        e->kind = LOCK_OF_SCRIPT;
+        l->scripts++;
+    }
+    if (e->is_granted)
+        return LOCK_GRANTED;
+    e->until = after(now, rq->lease);
+    if (rq->kind != LOCK_OF_WAITER && has_turn(l, e)) {
+        e->is_granted = true;
+        e->granted_at = now;
+        e->waiter = 0;
+        l->filter.granted += e->kind == LOCK_OF_SPAN;
+        return LOCK_GRANTED;
+    }
+    if ((e->waiter = rq->waiter) == 0)
+        remove_entry(l, e);
+    return LOCK_BUSY;
+}
+
+bool key_locks_have(struct key_locks *l, struct lock_id id)
+{
+    LOCKED(&l->mutex);
+
+    return find(l, id) != NULL;
+}
+
+void key_locks_release(struct key_locks *l, struct lock_id id)
+{
+    struct lock_entry *e;
+    LOCKED(&l->mutex);
+
+    if ((e = find(l, id)) != NULL)
+        remove_entry(l, e);
+}
+
+/* ---- keys that move, and nodes that fail ---- */
+
+static bool has_node(const struct lock_entry *e, bool (*is_such)(void *arg, uint64_t node), void *arg)
+{
+    size_t i = 0;
+
+    while (i < e->nodes_len && !is_such(arg, e->nodes[i]))
+        i++;
+    return i < e->nodes_len;
+}
+
+static bool is_same_node(void *arg, uint64_t node)
+{
+    return node == *(const uint64_t *)arg;
+}
+
+bool key_locks_pin(struct key_locks *l, uint64_t hash, uint64_t node)
+{
+    const struct key_hold *h;
+    LOCKED(&l->mutex);
+
+    for (h = *bucket_of(l, hash); h != NULL; h = h->next) {
+        if (h->key.hash == hash && is_granted_span(h->entry) && !has_node(h->entry, is_same_node, &node))
+            break;
+    }
+    return h != NULL;
+}
+
+void key_locks_lose_link(struct key_locks *l, const void *link, instant until)
+{
+    LOCKED(&l->mutex);
+
+    for (struct lock_entry *e = l->entries; e != NULL; e = e->hh.next) {
+        if (e->link != link)
+            continue;
+        e->link = NULL;
+        if (is_before(until, e->until))
+            e->until = until;
+    }
+}
+
+unsigned key_locks_sweep(struct key_locks *l, instant now, bool (*has_failed)(void *arg, uint64_t node),
+                         void *arg)
+{
+    struct lock_entry *e, *next;
+    unsigned removed = 0;
+    LOCKED(&l->mutex);
+
+    if (has_failed != NULL && since(now, l->swept).ms < SWEEP_MS)
+        return 0;
+    if (has_failed != NULL)
+        l->swept = now;
+    HASH_ITER(hh, l->entries, e, next)
+    {
+        bool is_suspicious =
+            has_failed != NULL && e->is_granted && since(now, e->granted_at).ms >= SUSPICIOUS_MS;
+
+        if ((e->kind == LOCK_OF_SCRIPT && e->is_granted) ||
+            (is_before(now, e->until) && !(is_suspicious && has_node(e, has_failed, arg))))
+            continue;
+        removed += e->is_granted;
+        remove_entry(l, e);
+    }
+    return removed;
+}
+
+void key_locks_close(struct key_locks *l, instant from, instant until)
+{
+    LOCKED(&l->mutex);
+
+    l->closed_from = from;
+    l->closed_until = until;
+}

@@ -1,0 +1,661 @@
+#include "server/nodes/remote/locks/locking.h"
+
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "protocol/key_names.h"
+#include "server/base/check.h"
+#include "server/net/conn.h"
+#include "server/nodes/control/control.h"
+#include "server/nodes/near/key_locks.h"
+#include "server/nodes/remote/ask/key_places.h"
+#include "server/nodes/remote/ask/outage.h"
+#include "server/nodes/remote/ask/queue.h"
+#include "server/nodes/remote/link/link.h"
+#include "server/nodes/remote/locks/lock_share.h"
+#include "server/nodes/remote/transaction_frame.h"
+#include "server/push/park.h"
+
+enum {
+    ACQUIRE_PART = 5, /* see rule 5 */
+    SLOW_ATTEMPTS_MAX = 3,
+    AGAIN_MS = 5,
+    SLOT_BYTES = 2,
+    NO_REQUESTS = 1 /* no request ends at this position */
+};
+
+/* One node of the span. */
+struct party {
+    struct locking *locking;
+    struct node_id id;
+    uint16_t member; /* or ROUTE_HERE */
+    enum { PARTY_OPEN, PARTY_ASKED, PARTY_BUSY, PARTY_GRANTED } state;
+    bool gets_all_keys;
+    bool may_have_entry;
+    struct call *call;
+};
+
+/* Why an attempt has to end, from the mildest reason to the worst. */
+enum setback {
+    NO_SETBACK,
+    NEEDS_OTHER_NODES,
+    KEY_IS_LENT,
+    TOO_SLOW,
+    NODE_IS_PAUSED,
+    SLOTS_MOVE,
+    NO_LOCKS,
+    NODE_IS_SILENT
+};
+
+struct locking {
+    struct session *session;
+    enum { BEGINS_ATTEMPT, ACQUIRES, HAS_ENDED_ATTEMPTS } step;
+    bool is_pipeline, was_fresh, writes, only_here, has_borrowed_key, has_hidden_key;
+    uint64_t ends, ends_if_borrowed; /* the latter is 0 while there is no request that needs homes */
+    struct out keys;                 /* each with its slot, and then as in a LOCK */
+    struct out borrowers;            /* the marks of the nodes that have to get all keys */
+    instant began, again;
+    instant moves_since; /* ms 0: the last attempt has met no moving slot */
+    unsigned slow_attempts;
+    /* The current attempt: */
+    uint64_t own_mark, token, version;
+    instant locks_since; /* no lock that it has is older */
+    enum setback setback;
+    bool has_queued;
+    unsigned under_way, parties_len;
+    struct party *parties; /* in the order of their ids */
+};
+
+/* ---- the keys ---- */
+
+bool locking_begin(struct exec *x, bool is_pipeline)
+{
+    struct session *s = x->session;
+    struct locking *l;
+
+    locking_end(x->worker, s);
+    if ((l = calloc(1, sizeof *l)) == NULL)
+        return false;
+    l->session = s;
+    l->is_pipeline = is_pipeline;
+    l->was_fresh = s->outcome == PARK_FRESH;
+    l->began = x->steady;
+    s->locking = l;
+    s->holding |= HOLDS_LOCKS;
+    return true;
+}
+
+struct adding {
+    struct exec *x;
+    bool writes, has_origin;
+};
+
+static void add_key(void *arg, struct slice name)
+{
+    struct adding *a = arg;
+    struct exec *x = a->x;
+    struct locking *l = x->session->locking;
+    unsigned slot = slot_of_key(name);
+    uint8_t *p;
+
+    a->has_origin |= (x->server->modes & SERVER_ORIGINS) && hooks.has_origin(x, x->db, name);
+    if ((l->only_here && routes_holder(x->worker->routes.routes, slot) != ROUTE_HERE) ||
+        (p = out_room(&l->keys, SLOT_BYTES + 1 + KEY_NAME_HEAD + name.len)) == NULL)
+        return;
+    p = number_put(p, slot, SLOT_BYTES);
+    *p++ = a->writes ? LOCK_KEY_WRITES : 0;
+    out_commit(&l->keys, key_name_put(p, x->db, name));
+    l->writes |= a->writes;
+}
+
+bool locking_add(struct exec *x, const struct command *c, const struct request *rq)
+{
+    struct adding a = {.x = x, .writes = command_flags(c, rq) & CMD_WRITE};
+
+    if (c->asks != ASK_BY_QUEUE) {
+        keys_each(x, c, rq, add_key, &a);
+        return !a.has_origin;
+    }
+    for (const struct queued *q = x->session->transaction->first; q != NULL; q = q->next) {
+        IN_DB_OF(x, q);
+
+        if (!queued_is_for_session(q) && !locking_add(x, q->command, &q->request))
+            return false;
+    }
+    return true;
+}
+
+void locking_extend(struct exec *x, const struct entry *e, bool needs_homes)
+{
+    struct locking *l = x->session->locking;
+
+    if (needs_homes && l->ends_if_borrowed == 0)
+        l->ends_if_borrowed = l->ends != 0 ? l->ends : NO_REQUESTS;
+    l->ends = queue_place(x->session, e->end);
+}
+
+/* Returns the home of the next key, and cuts off what a LOCK says about it. */
+static uint16_t cut_key(const struct routes *routes, struct slice *keys, struct slice *record)
+{
+    unsigned slot = (unsigned)number_get(keys->data, SLOT_BYTES);
+
+    *record = (struct slice){keys->data + SLOT_BYTES,
+                             1 + KEY_NAME_HEAD + number_get(keys->data + SLOT_BYTES + 2, 2)};
+    *keys = (struct slice){record->data + record->len, keys->len - SLOT_BYTES - record->len};
+    return routes_holder(routes, slot);
+}
+
+/* ---- the nodes ---- */
+
+static void set_back(struct locking *l, enum setback why)
+{
+    if (why > l->setback)
+        l->setback = why;
+}
+
+static bool is_borrower(const struct locking *l, uint64_t mark)
+{
+    size_t at = 0;
+
+    while (at < l->borrowers.len && memcmp(l->borrowers.data + at, &mark, sizeof mark) != 0)
+        at += sizeof mark;
+    return at < l->borrowers.len;
+}
+
+static void note_borrower(struct locking *l, uint64_t mark)
+{
+    if (is_borrower(l, mark))
+        return;
+    for (const struct party *p = l->parties; p < l->parties + l->parties_len; p++) {
+        if (p->gets_all_keys && node_id_mark(&p->id) == mark)
+            return;
+    }
+    out_append(&l->borrowers, &mark, sizeof mark);
+    set_back(l, l->borrowers.failed ? NO_LOCKS : NEEDS_OTHER_NODES);
+}
+
+static int compare_parties(const void *a, const void *b)
+{
+    return node_id_compare(&((const struct party *)a)->id, &((const struct party *)b)->id);
+}
+
+static void add_party(struct exec *x, struct locking *l, uint16_t member)
+{
+    const struct routes *r = x->worker->routes.routes;
+    struct party *p = &l->parties[l->parties_len++];
+    const struct link *link = links_to(x->worker->links, member);
+
+    *p = (struct party){.locking = l, .id = r->view->members[member].id, .member = member};
+    p->gets_all_keys = is_borrower(l, node_id_mark(&p->id));
+    if (link == NULL || link_is_bad(link) || link_path_is_poor(&link->path, x->steady))
+        set_back(l, NO_LOCKS);
+    else
+        p->gets_all_keys |= link->has_guests;
+}
+
+/* A node that has left the view still serves its clients for a moment. */
+static void add_this_node(struct exec *x, struct locking *l)
+{
+    struct party *p = &l->parties[l->parties_len++];
+
+    *p = (struct party){.locking = l, .id = *control_self(x->server->control), .member = ROUTE_HERE};
+    l->own_mark = node_id_mark(&p->id);
+    p->gets_all_keys = is_borrower(l, l->own_mark) || joint_keys_sizes(x->server->joint_keys).guests > 0;
+}
+
+static void begin_attempt(struct exec *x, struct locking *l)
+{
+    const struct routes *r = x->worker->routes.routes;
+    size_t members = r->view->member_count;
+    bool *is_party;
+
+    free(l->parties);
+    l->parties = calloc(members + 1, sizeof *l->parties + sizeof *is_party);
+    l->parties_len = 0;
+    l->step = ACQUIRES;
+    l->token = key_locks_token(x->server->key_locks);
+    l->version = r->version;
+    l->has_queued = l->has_borrowed_key = l->has_hidden_key = false;
+    l->setback = l->parties == NULL || l->keys.failed ? NO_LOCKS : NO_SETBACK;
+    if (l->setback != NO_SETBACK)
+        return;
+    is_party = (bool *)(l->parties + members + 1);
+    for (struct slice keys = {l->keys.data, l->keys.len}, record; keys.len > 0;) {
+        uint16_t home = cut_key(r, &keys, &record);
+
+        if (home == ROUTE_NOBODY)
+            set_back(l, SLOTS_MOVE);
+        else if (home != ROUTE_HERE)
+            is_party[home] = true;
+    }
+    add_this_node(x, l);
+    for (uint16_t i = 0; i < members; i++) {
+        if (i != r->self && (is_party[i] || is_borrower(l, node_id_mark(&r->view->members[i].id))))
+            add_party(x, l, i);
+    }
+    qsort(l->parties, l->parties_len, sizeof *l->parties, compare_parties);
+}
+
+/* ---- asking one node ---- */
+
+static void write_share(const struct exec *x, const struct party *p, bool waits, struct out *body)
+{
+    const struct locking *l = p->locking;
+    uint8_t *at = out_room(body, SHARE_HEAD_BYTES + 8 * l->parties_len + l->keys.len);
+
+    if (at == NULL)
+        return;
+    at = number_put(number_put(number_put(at, l->token, 8), waits, 1), l->parties_len, 2);
+    for (unsigned i = 0; i < l->parties_len; i++)
+        at = number_put(at, node_id_mark(&l->parties[i].id), 8);
+    for (struct slice keys = {l->keys.data, l->keys.len}, record; keys.len > 0;) {
+        bool is_home = cut_key(x->worker->routes.routes, &keys, &record) == p->member;
+
+        if (!is_home && !p->gets_all_keys)
+            continue;
+        memcpy(at, record.data, record.len);
+        *at |= is_home ? LOCK_KEY_AT_HOME : 0;
+        at += record.len;
+    }
+    out_commit(body, at);
+}
+
+static void take_answer(struct party *p, struct slice answer)
+{
+    static const enum setback setbacks[] = {[SHARE_LENT] = KEY_IS_LENT,
+                                            [SHARE_LATER] = SLOTS_MOVE,
+                                            [SHARE_PAUSED] = NODE_IS_PAUSED,
+                                            [SHARE_FAILED] = NO_LOCKS};
+    struct locking *l = p->locking;
+    uint8_t state = answer.len >= SHARE_ANSWER_BYTES ? answer.data[0] : SHARE_FAILED;
+
+    set_back(l, state <= SHARE_FAILED ? setbacks[state] : NO_LOCKS);
+    p->state = state == SHARE_GRANTED ? PARTY_GRANTED : state == SHARE_BUSY ? PARTY_BUSY : PARTY_OPEN;
+    l->has_queued |= state == SHARE_BUSY;
+    if (state != SHARE_GRANTED)
+        return;
+    l->has_borrowed_key |= (answer.data[1] & SHARE_IS_BORROWED) != 0;
+    if (answer.data[1] & SHARE_HAS_GUESTS)
+        note_borrower(l, node_id_mark(&p->id));
+    for (size_t at = SHARE_ANSWER_BYTES; at + 8 <= answer.len; at += 8) {
+        uint64_t borrower = number_get(answer.data + at, 8);
+
+        l->has_hidden_key |= p->member != ROUTE_HERE && borrower != l->own_mark;
+        note_borrower(l, borrower);
+    }
+}
+
+static void end_call(struct party *p, enum call_end end)
+{
+    struct locking *l = p->locking;
+
+    p->call = NULL;
+    p->state = PARTY_OPEN;
+    if (end != CALL_ANSWERED)
+        set_back(l, end == CALL_LOST || end == CALL_BUSY ? NODE_IS_SILENT : SLOTS_MOVE);
+    if (--l->under_way == 0 || end != CALL_ANSWERED)
+        conn_wake_later(conn_of(l->session), PARK_WOKEN);
+}
+
+static void on_connected(void *arg, struct call *call, const struct call_answer *answer)
+{
+    (void)call;
+    end_call(arg, answer->end == CALL_ANSWERED ? CALL_ANSWERED : CALL_LOST);
+}
+
+static void on_answered(void *arg, struct call *call, const struct call_answer *answer)
+{
+    struct party *p = arg;
+
+    end_call(p, answer->end);
+    if (answer->end != CALL_ANSWERED)
+        return;
+    take_answer(p, answer->bytes);
+    if (p->state == PARTY_GRANTED)
+        call->link->has_guests = answer->bytes.data[1] & SHARE_HAS_GUESTS;
+}
+
+/* With this function, a call waits for a busy node. */
+static void on_told(void *arg, uint32_t ms)
+{
+    (void)arg;
+    (void)ms;
+}
+
+/* A write waits for a silent node as long as it would without locks. A pipeline loses nothing without them.
+ */
+static bool is_patient(const struct locking *l)
+{
+    return l->writes && !l->is_pipeline;
+}
+
+static void ask_other(struct exec *x, struct party *p, struct slice body)
+{
+    struct locking *l = p->locking;
+    const struct link *link = links_to(x->worker->links, p->member);
+    struct call_options o = {.kind = PEER_LOCK,
+                             .max_wait_ms = (uint32_t)option_live(x->options, cluster_forward_timeout),
+                             .silence_ms = is_patient(l) ? 0 : (uint32_t)lock_max_silence(x).ms,
+                             .done = link_is_up(link) ? on_answered : on_connected,
+                             .told = on_told,
+                             .arg = p};
+
+    if (!link_is_up(link))
+        p->call = call_connect(x->worker, p->member, &o);
+    else if (link_takes(link, PEER_LOCK))
+        p->call = call_message(x->worker, p->member, body, &o);
+    if (p->call == NULL) {
+        set_back(l, NO_LOCKS);
+        return;
+    }
+    p->may_have_entry = link_is_up(link);
+    p->state = PARTY_ASKED;
+    l->under_way++;
+}
+
+static void ask(struct exec *x, struct party *p, bool waits)
+{
+    struct out body = {0}, answer = {0};
+
+    write_share(x, p, waits, &body);
+    if (body.failed) {
+        set_back(p->locking, NO_LOCKS);
+    } else if (p->member != ROUTE_HERE) {
+        ask_other(x, p, (struct slice){body.data, body.len});
+    } else {
+        p->may_have_entry = true;
+        lock_share_take(x, node_id_mark(&p->id), (struct slice){body.data, body.len}, NULL, &answer);
+        take_answer(p, (struct slice){answer.data, answer.failed ? 0 : answer.len});
+    }
+    out_free(&body);
+    out_free(&answer);
+}
+
+static void unlock(struct worker *w, struct party *p)
+{
+    struct locking *l = p->locking;
+
+    l->under_way -= p->call != NULL;
+    call_forget(&p->call);
+    if (p->may_have_entry && p->member == ROUTE_HERE)
+        key_locks_release(w->server->key_locks, (struct lock_id){node_id_mark(&p->id), l->token});
+    else if (p->may_have_entry)
+        calls_unlock(w, &p->id, l->token);
+    p->may_have_entry = false;
+    p->state = PARTY_OPEN;
+}
+
+static void unlock_from(struct worker *w, struct locking *l, unsigned first)
+{
+    for (unsigned i = first; i < l->parties_len; i++)
+        unlock(w, &l->parties[i]);
+}
+
+/* ---- attempts ---- */
+
+static unsigned first_without_lock(const struct locking *l)
+{
+    unsigned i = 0;
+
+    while (i < l->parties_len && l->parties[i].state == PARTY_GRANTED)
+        i++;
+    return i;
+}
+
+/* This node answers at once. If it is busy, the locks of the later ones would be useless. */
+static void try_rest(struct exec *x, struct locking *l, unsigned first)
+{
+    unsigned end = l->parties_len;
+
+    for (unsigned i = first; i < end; i++) {
+        if (l->parties[i].member != ROUTE_HERE || l->parties[i].state != PARTY_OPEN)
+            continue;
+        ask(x, &l->parties[i], false);
+        end = l->parties[i].state == PARTY_GRANTED ? end : i;
+    }
+    for (unsigned i = first; i < end && l->setback == NO_SETBACK; i++) {
+        if (l->parties[i].state == PARTY_OPEN)
+            ask(x, &l->parties[i], false);
+    }
+}
+
+/* A link that is still connecting has no call that would notice a frozen node. */
+static bool connects_in_vain(const struct exec *x, const struct party *p)
+{
+    int64_t ms = since(x->steady, p->locking->locks_since).ms;
+
+    return (is_patient(p->locking) ? ms >= option_live(x->options, cluster_forward_timeout) : ms > 0) &&
+           lock_node_has_failed(x, &p->id);
+}
+
+static void watch_over_calls(struct exec *x, struct locking *l)
+{
+    for (struct party *p = l->parties; p < l->parties + l->parties_len; p++) {
+        if (p->state == PARTY_GRANTED && l->setback != NO_SETBACK)
+            unlock(x->worker, p);
+        else if (p->state == PARTY_ASKED && !p->may_have_entry && connects_in_vain(x, p))
+            set_back(l, NODE_IS_SILENT);
+    }
+}
+
+static bool has_some_lock(const struct locking *l)
+{
+    for (const struct party *p = l->parties; p < l->parties + l->parties_len; p++) {
+        if (p->state == PARTY_GRANTED)
+            return true;
+    }
+    return false;
+}
+
+enum progress { WAITS, HAS_LOCKS, IS_SET_BACK };
+
+static enum progress attempt(struct exec *x, struct locking *l)
+{
+    for (;;) {
+        unsigned first = first_without_lock(l);
+
+        if (l->version != x->worker->routes.routes->version)
+            set_back(l, NEEDS_OTHER_NODES);
+        if (has_some_lock(l) && since(x->steady, l->locks_since).ms > lock_lease(x).ms / ACQUIRE_PART)
+            set_back(l, TOO_SLOW);
+        if (l->under_way > 0)
+            watch_over_calls(x, l);
+        if (l->under_way > 0 && l->setback < NO_LOCKS)
+            return WAITS;
+        if (l->setback != NO_SETBACK || first == l->parties_len)
+            return l->setback != NO_SETBACK ? IS_SET_BACK : HAS_LOCKS;
+        if (l->parties[first].state == PARTY_BUSY)
+            unlock_from(x->worker, l, first + 1);
+        if (!has_some_lock(l))
+            l->locks_since = x->steady;
+        if (l->parties[first].state != PARTY_BUSY) {
+            try_rest(x, l, first);
+            continue;
+        }
+        ask(x, &l->parties[first], true);
+        if (l->parties[first].state == PARTY_BUSY && l->setback == NO_SETBACK)
+            return WAITS;
+    }
+}
+
+/* After a failure, slots have no holder for much longer than in a move. */
+static bool may_wait_for_slots(struct exec *x, struct locking *l)
+{
+    span timeout = {option_live(x->options, cluster_forward_timeout)};
+
+    if (l->moves_since.ms == 0)
+        l->moves_since = x->steady;
+    if (outage_of(x, ROUTE_NOBODY, NULL, (struct slice){0}) != OUTAGE_GAP ||
+        !control_has_majority(x->server->control) ||
+        (!is_patient(l) &&
+         control_saw_failure(x->server->control, 2 * (int64_t)x->options->cluster_lease_ms)))
+        return false;
+    return wait_budget_allows(x, l->moves_since, timeout);
+}
+
+static bool tries_again(struct exec *x, struct locking *l)
+{
+    bool is_overdue = since(x->steady, l->began).ms >= option_live(x->options, cluster_busy_timeout);
+
+    if (l->setback != SLOTS_MOVE)
+        l->moves_since = (instant){0};
+    l->again = after(x->steady, (span){l->setback == NODE_IS_PAUSED ? KEY_LOCKS_LOOK_MS : AGAIN_MS});
+    switch (l->setback) {
+    case NEEDS_OTHER_NODES: l->again = x->steady; return !is_overdue;
+    case KEY_IS_LENT: l->again = after(x->steady, (span){1}); return !is_overdue;
+    case TOO_SLOW:
+        l->slow_attempts += !l->has_queued;
+        return !l->is_pipeline && !is_overdue && l->slow_attempts < SLOW_ATTEMPTS_MAX;
+    case NODE_IS_PAUSED: l->began = x->steady; return !l->is_pipeline;
+    case SLOTS_MOVE: return !l->is_pipeline && may_wait_for_slots(x, l);
+    case NO_SETBACK:
+    case NO_LOCKS:
+    case NODE_IS_SILENT: break;
+    }
+    return false;
+}
+
+/* The time that was lost for an unavailable node counts towards that of the requests. */
+static void give_up(struct exec *x, struct locking *l)
+{
+    unlock_from(x->worker, l, 0);
+    if (l->setback == NODE_IS_SILENT)
+        wait_budget_charge(x, l->locks_since);
+    else if (l->moves_since.ms != 0 && is_before(l->moves_since, x->steady))
+        wait_budget_charge(x, l->moves_since);
+    if (l->is_pipeline)
+        x->session->unlocked_until = MAX(x->session->unlocked_until, l->ends);
+    else
+        counter_add(x->counters, locks_skipped, 1);
+}
+
+static enum progress acquire(struct exec *x, struct locking *l)
+{
+    for (;;) {
+        enum progress progress;
+
+        if (l->step == BEGINS_ATTEMPT && is_before(x->steady, l->again))
+            return WAITS;
+        if (l->step == BEGINS_ATTEMPT)
+            begin_attempt(x, l);
+        if ((progress = attempt(x, l)) != IS_SET_BACK || !tries_again(x, l))
+            return progress;
+        unlock_from(x->worker, l, 0);
+        l->step = BEGINS_ATTEMPT;
+    }
+}
+
+bool locking_acquire(struct exec *x)
+{
+    struct session *s = x->session;
+    struct locking *l = s->locking;
+    enum progress progress = acquire(x, l);
+    instant look = l->step == BEGINS_ATTEMPT ? l->again : after(x->steady, (span){KEY_LOCKS_LOOK_MS});
+
+    if (progress == WAITS && !l->only_here && exec_park_early(x, (span){0}, look, "another-node"))
+        return false;
+    l->step = HAS_ENDED_ATTEMPTS;
+    if (l->was_fresh && s->outcome == PARK_WOKEN) /* the handler must not take the wait for one of its own */
+        s->outcome = PARK_FRESH;
+    if (l->has_borrowed_key && l->ends_if_borrowed != 0) {
+        s->unlocked_until = l->ends; /* the rest would meet the same key again and again */
+        l->ends = l->ends_if_borrowed;
+    }
+    if ((s->has_locks = progress == HAS_LOCKS))
+        counter_add(x->counters, locks_taken, 1);
+    else if (!l->only_here)
+        give_up(x, l);
+    if (l->is_pipeline && (!s->has_locks || l->ends == NO_REQUESTS))
+        locking_end(x->worker, s);
+    return true;
+}
+
+bool locking_ready(struct exec *x, const struct entry *e)
+{
+    if (locking_covers(x) || x->session->locking != NULL || !locking_begin(x, false))
+        return true;
+    locking_extend(x, e, false);
+    if (locking_add(x, e->command, &e->request))
+        return locking_acquire(x);
+    x->session->locking->step = HAS_ENDED_ATTEMPTS;
+    return true;
+}
+
+bool locking_try_here(struct exec *x, const struct entry *e)
+{
+    if (!locking_begin(x, false))
+        return false;
+    x->session->locking->only_here = true;
+    locking_extend(x, e, false);
+    if (locking_add(x, e->command, &e->request) && locking_acquire(x) && x->session->has_locks)
+        return true;
+    locking_end(x->worker, x->session);
+    return false;
+}
+
+/* ---- while the requests are executed ---- */
+
+bool locking_resume(struct exec *x, const struct entry *e)
+{
+    struct session *s = x->session;
+
+    if (s->locking->step != HAS_ENDED_ATTEMPTS && !locking_acquire(x))
+        return false;
+    if (s->locking != NULL && queue_place(s, e->end) > s->locking->ends)
+        locking_end(x->worker, s);
+    return true;
+}
+
+uint64_t locking_ends(const struct session *s)
+{
+    return s->locking->ends;
+}
+
+bool locking_is_for_one(const struct session *s)
+{
+    return s->locking != NULL && !s->locking->is_pipeline;
+}
+
+bool locking_has_hidden_key(const struct session *s)
+{
+    return s->has_locks && s->locking->has_hidden_key;
+}
+
+static bool waits_for_load(const struct session *s)
+{
+    return s->parked != PARK_NOT &&
+           (s->yields || (s->holding & HOLDS_FILL) || (queue_waits_long(s) && queue_first(s)->row->leases));
+}
+
+void locking_pause(struct worker *w, struct session *s, bool is_done)
+{
+    if (is_done) {
+        locking_end(w, s);
+    } else if (s->has_locks && waits_for_load(s)) {
+        unlock_from(w, s->locking, 0);
+        s->has_locks = false;
+    }
+}
+
+void locking_end(struct worker *w, struct session *s)
+{
+    struct locking *l = s->locking;
+
+    if (l == NULL)
+        return;
+    unlock_from(w, l, 0);
+    CHECK(l->under_way == 0);
+    s->locking = NULL;
+    s->has_locks = false;
+    s->holding &= ~(unsigned)HOLDS_LOCKS;
+    out_free(&l->keys);
+    out_free(&l->borrowers);
+    free(l->parties);
+    free(l);
+}
+
+size_t locking_holds(const struct session *s, size_t *blobs)
+{
+    (void)blobs;
+    return sizeof *s->locking + s->locking->keys.cap + s->locking->parties_len * sizeof(struct party);
+}

@@ -1,0 +1,158 @@
+/* test_key_locks.c - which requests wait for the lock of a key, and in which order they get it. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "server/nodes/near/key_locks.h"
+
+enum { KEY = 7, OTHER_KEY = KEY + KEY_LOCKS_BUCKETS, NODE = 100, LEASE_MS = 1000 };
+
+static const instant start = {1000};
+static struct key_locks *locks;
+static unsigned woken; /* a bit for each token */
+
+static void wake(void *arg, uint64_t waiter)
+{
+    (void)arg;
+    woken |= 1u << waiter;
+}
+
+static int set_up(void **state)
+{
+    (void)state;
+    woken = 0;
+    return (locks = key_locks_new(wake, NULL)) == NULL;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    key_locks_free(&locks);
+    return 0;
+}
+
+static enum lock_result take(uint64_t token, enum lock_kind kind, uint64_t hash, bool writes)
+{
+    struct locked_key keys[] = {{hash, false}, {hash, writes}};
+    struct lock_request request = {.id.token = token,
+                                   .kind = kind,
+                                   .keys = keys,
+                                   .keys_len = kind == LOCK_OF_SCRIPT ? 0 : 2,
+                                   .nodes = &(uint64_t){NODE},
+                                   .nodes_len = 1,
+                                   .link = &woken,
+                                   .waiter = token,
+                                   .lease = {LEASE_MS}};
+
+    return key_locks_take(locks, &request, start);
+}
+
+/* Returns the waiters that were woken. */
+static unsigned release(uint64_t token)
+{
+    woken = 0;
+    key_locks_release(locks, (struct lock_id){.token = token});
+    return woken;
+}
+
+static void readers_share_a_key_but_overtake_no_writer(void **state)
+{
+    (void)state;
+    assert_int_equal(take(1, LOCK_OF_SPAN, KEY, false), LOCK_GRANTED);
+    assert_int_equal(take(2, LOCK_OF_SPAN, KEY, false), LOCK_GRANTED);
+    assert_int_equal(take(3, LOCK_OF_SPAN, KEY, true), LOCK_BUSY);
+    assert_int_equal(take(4, LOCK_OF_SPAN, KEY, false), LOCK_BUSY);
+    assert_int_equal(take(5, LOCK_OF_SPAN, OTHER_KEY, true), LOCK_GRANTED);
+    assert_false(key_locks_cover(locks, (struct locked_key){KEY, false}));
+    assert_true(key_locks_cover(locks, (struct locked_key){KEY, true}));
+    assert_int_equal(release(1), 0);
+    assert_int_equal(release(2), 1 << 3);
+    assert_int_equal(take(3, LOCK_OF_SPAN, KEY, true), LOCK_GRANTED);
+    assert_true(key_locks_cover(locks, (struct locked_key){KEY, false}));
+    assert_int_equal(release(3), 1 << 4);
+}
+
+static void a_waiting_request_goes_before_later_spans(void **state)
+{
+    (void)state;
+    assert_int_equal(take(1, LOCK_OF_SPAN, KEY, true), LOCK_GRANTED);
+    assert_int_equal(take(2, LOCK_OF_WAITER, KEY, false), LOCK_BUSY);
+    assert_int_equal(take(3, LOCK_OF_SPAN, KEY, true), LOCK_BUSY);
+    assert_int_equal(release(1), 1 << 2);
+    assert_int_equal(take(3, LOCK_OF_SPAN, KEY, true), LOCK_BUSY);
+    assert_int_equal(take(2, LOCK_OF_WAITER, KEY, false), LOCK_GRANTED);
+    assert_int_equal(release(2), 1 << 3);
+}
+
+static void scripts_and_spans_take_turns(void **state)
+{
+    (void)state;
+    assert_int_equal(take(1, LOCK_OF_SCRIPT, 0, false), LOCK_GRANTED);
+    assert_int_equal(take(2, LOCK_OF_SCRIPT, 0, false), LOCK_GRANTED);
+    assert_int_equal(take(3, LOCK_OF_SPAN, KEY, false), LOCK_BUSY);
+    assert_int_equal(take(4, LOCK_OF_SCRIPT, 0, false), LOCK_BUSY);
+    assert_int_equal(release(1), 0);
+    assert_int_equal(release(2), 1 << 3);
+    assert_int_equal(take(3, LOCK_OF_SPAN, KEY, false), LOCK_GRANTED);
+    assert_int_equal(release(3), 1 << 4);
+}
+
+static bool has_failed(void *arg, uint64_t node)
+{
+    return node == *(const uint64_t *)arg;
+}
+
+static unsigned sweep(int64_t ms, uint64_t failed)
+{
+    return key_locks_sweep(locks, after(start, (span){ms}), has_failed, &failed);
+}
+
+static void locks_end_with_their_lease_their_link_or_a_node(void **state)
+{
+    (void)state;
+    (void)take(1, LOCK_OF_SPAN, KEY, true);
+    assert_int_equal(sweep(100, NODE + 1), 0);
+    assert_int_equal(sweep(200, NODE), 1);
+    (void)take(2, LOCK_OF_SPAN, KEY, true);
+    key_locks_lose_link(locks, &woken, after(start, (span){400}));
+    assert_int_equal(sweep(300, 0), 0);
+    assert_int_equal(sweep(400, 0), 1);
+    (void)take(3, LOCK_OF_SPAN, KEY, true);
+    assert_int_equal(sweep(LEASE_MS, 0), 1);
+    assert_false(key_locks_some(locks));
+}
+
+static void only_a_node_of_the_span_may_take_its_key(void **state)
+{
+    (void)state;
+    (void)take(1, LOCK_OF_SPAN, KEY, false);
+    assert_true(key_locks_pin(locks, KEY, NODE + 1));
+    assert_false(key_locks_pin(locks, KEY, NODE));
+    assert_false(key_locks_pin(locks, OTHER_KEY, NODE + 1));
+}
+
+static void a_closed_table_refuses_spans(void **state)
+{
+    (void)state;
+    key_locks_close(locks, start, after(start, (span){1}));
+    assert_int_equal(take(1, LOCK_OF_SPAN, KEY, true), LOCK_REFUSED);
+    key_locks_close(locks, after(start, (span){1}), after(start, (span){2}));
+    assert_int_equal(take(1, LOCK_OF_SPAN, KEY, true), LOCK_GRANTED);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(readers_share_a_key_but_overtake_no_writer, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_waiting_request_goes_before_later_spans, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(scripts_and_spans_take_turns, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(locks_end_with_their_lease_their_link_or_a_node, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(only_a_node_of_the_span_may_take_its_key, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_closed_table_refuses_spans, set_up, tear_down),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
