@@ -53,7 +53,6 @@ struct stale_key;
 struct origins;
 struct handover;
 struct loans;
-struct read_locks;
 struct key_locks;
 struct change_times;
 struct borrowed;
@@ -215,7 +214,6 @@ struct server {
     struct handover *handover;       /* moves granules between nodes; handover/handover.h */
     /* For transactions that read keys of several nodes: remote/snapshot/snapshot.h */
     struct change_times *change_times;
-    struct read_locks *read_locks;
     struct key_locks *key_locks; /* of requests for several nodes; near/key_locks.h */
     struct loans *loans;         /* keys of this node of which other nodes have near copies; near/loans.h */
     /* Near copies that this node has of keys of other nodes; near/borrowed.h */

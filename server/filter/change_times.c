@@ -56,11 +56,18 @@ void change_times_note_all(struct change_times *t, int64_t now_ns)
     advance(&t->all_ns, now_ns);
 }
 
+int64_t change_times_last_of_all_ns(const struct change_times *t)
+{
+    int64_t all = atomic_load(&t->all_ns), started = atomic_load(&t->started_ns);
+
+    return MAX(all, started);
+}
+
 int64_t change_times_last_ns(const struct change_times *t, uint64_t hash)
 {
     int64_t first = atomic_load(&t->cells_ns[change_first_cell(hash)]);
     int64_t second = atomic_load(&t->cells_ns[change_second_cell(hash)]);
-    int64_t all = atomic_load(&t->all_ns), started = atomic_load(&t->started_ns);
+    int64_t all = change_times_last_of_all_ns(t);
 
-    return MAX(MIN(first, second), MAX(all, started));
+    return MAX(MIN(first, second), all);
 }

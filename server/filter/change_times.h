@@ -32,5 +32,7 @@ void change_times_stop(struct change_times *times);
 void change_times_note(struct change_times *times, uint64_t hash, int64_t now_ns);
 void change_times_note_all(struct change_times *times, int64_t now_ns);
 int64_t change_times_last_ns(const struct change_times *times, uint64_t hash);
+/* Counts only the changes that concern all keys. */
+int64_t change_times_last_of_all_ns(const struct change_times *times);
 
 #endif

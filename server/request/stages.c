@@ -22,7 +22,6 @@
 #include "server/nodes/locations/joint_keys.h"
 #include "server/nodes/near/key_locks.h"
 #include "server/nodes/near/loans.h"
-#include "server/nodes/near/read_locks.h"
 #include "server/push/events.h"
 #include "server/push/monitor.h"
 #include "server/push/park.h"
@@ -37,7 +36,6 @@
 #include "server/nodes/remote/gather/several_nodes.h"
 #include "server/nodes/remote/locks/lock_waits.h"
 #include "server/nodes/remote/locks/locking.h"
-#include "server/nodes/remote/snapshot/snapshot_share.h"
 #include "server/request/round.h"
 #include "server/request/memcached.h"
 #include "server/request/origin_reads.h"
@@ -332,8 +330,7 @@ static enum verdict bring_keys(struct passage *p)
 /* Waits for the locks of other clients. Before a key changes, ends its near copies. */
 static enum verdict call_in_loans(struct passage *p)
 {
-    if (!lock_waits_admit(p->x, p->e->command, &p->e->request) ||
-        !share_admits(p->x, p->e->command, &p->e->request))
+    if (!lock_waits_admit(p->x, p->e->command, &p->e->request))
         return DONE;
     return lend_ready(p->x, p->e->command, &p->e->request) ? GO_ON : DONE;
 }
@@ -476,9 +473,8 @@ static inline __attribute__((always_inline)) bool is_simply_here(const struct ex
            !joint_keys_in_slot(server->joint_keys, slot) &&
            (!key_locks_may_cover(server->key_locks, hash) || !is_locked(x, e, hash)) &&
            (!(command_flags(e->command, &e->request) & CMD_WRITE) ||
-            (!may_go_last(x, e) && !read_locks_cover(server->read_locks, hash) &&
-             (!loans_watch_changes(server->loans, x->steady) ||
-              !loans_have(server->loans, hash, x->steady))));
+            (!may_go_last(x, e) && (!loans_watch_changes(server->loans, x->steady) ||
+                                    !loans_have(server->loans, hash, x->steady))));
 }
 
 /* In a cluster without further modes, nobody observes the request. */

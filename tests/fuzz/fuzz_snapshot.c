@@ -15,8 +15,7 @@ static void check_terms(struct slice input)
         return;
     share_put_terms(&part, &terms);
     HOLDS(share_read_terms(&part.request, &again) && again.is_check == terms.is_check &&
-          again.token == terms.token && again.lock_ms == terms.lock_ms &&
-          again.recent_ns == terms.recent_ns && terms.recent_ns >= 0);
+          again.token == terms.token);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *in, size_t len)

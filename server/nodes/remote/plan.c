@@ -297,7 +297,8 @@ static struct plan choose(struct exec *x, struct entry *e)
         plan = postponed(x, plan);
     else if (atomic_load_explicit(&x->server->modes, memory_order_relaxed) & SERVER_BEHIND)
         plan = while_behind(x, e, plan);
-    if (e->command->asks == ASK_BY_QUEUE && plan.where != PLAN_SPLIT && locking_is_for_one(x->session))
+    if (e->command->asks == ASK_BY_QUEUE && plan.where != PLAN_SPLIT && plan.where != PLAN_SNAPSHOT &&
+        locking_is_for_one(x->session))
         locking_end(x->worker, x->session); /* its keys have moved, and the joint node may need them */
     if (f != NULL && plan.where != PLAN_NODE) {
         wait_left_goes_on_here(x);
@@ -333,7 +334,7 @@ static bool is_ready(struct exec *x, const struct entry *e, struct request **rq,
     case PLAN_JOINT: return hooks.joint_ready(x, command, *rq);
     case PLAN_PARTS: return several_nodes_ready(x, e, rq);
     case PLAN_SPLIT: return lock_split(x, e) && split_ready(x);
-    case PLAN_SNAPSHOT: return snapshot_ready(x);
+    case PLAN_SNAPSHOT: return snapshot_ready(x, e);
     case PLAN_ALL: return everywhere_ready(x, command, rq);
     case PLAN_ADMIN: return admin_all_ready(x, command, rq);
     case PLAN_WATCH: return expected_watch(x, *rq);

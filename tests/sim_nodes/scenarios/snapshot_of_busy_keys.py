@@ -60,7 +60,7 @@ def locks_of_a_frozen_reader_expire(s):
         result = s.meanwhile(lambda: read(s.client(1), keys.values()))
         s.until(lambda: s.total("cluster_gather_writes_delayed") > delayed, look=0.005)
         with s.frozen(1):
-            assert 0.1 < counter.stop() < 0.25
+            assert 0.1 < counter.stop() < 0.35
     first, second = result()
     assert 0 <= first - second <= 1
 

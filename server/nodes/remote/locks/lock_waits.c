@@ -118,6 +118,8 @@ bool lock_waits_admit(struct exec *x, const struct command *c, const struct requ
     use_keys(&used, c, rq);
     is_admitted = take_turn(x, LOCK_OF_WAITER, &keys);
     out_free(&keys);
+    counter_add(x->counters, gather_writes_delayed,
+                !is_admitted && used.writes && exec_outcome(x) == PARK_FRESH);
     return is_admitted && go_on(x->session);
 }
 

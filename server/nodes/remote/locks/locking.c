@@ -7,7 +7,6 @@
 #include "server/base/check.h"
 #include "server/net/conn.h"
 #include "server/nodes/control/control.h"
-#include "server/nodes/near/key_locks.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/outage.h"
 #include "server/nodes/remote/ask/queue.h"
@@ -604,6 +603,11 @@ bool locking_resume(struct exec *x, const struct entry *e)
     if (s->locking != NULL && queue_place(s, e->end) > s->locking->ends)
         locking_end(x->worker, s);
     return true;
+}
+
+struct lock_id locking_id(const struct session *s)
+{
+    return s->has_locks ? (struct lock_id){s->locking->own_mark, s->locking->token} : (struct lock_id){0};
 }
 
 uint64_t locking_ends(const struct session *s)

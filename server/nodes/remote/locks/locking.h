@@ -28,6 +28,7 @@
 #define CORRAL_LOCKING_H
 
 #include "server/core/batch.h"
+#include "server/nodes/near/key_locks.h"
 
 /* Returns true if the current request has its locks. */
 static inline bool locking_covers(const struct exec *x)
@@ -55,6 +56,9 @@ bool locking_acquire(struct exec *x);
 bool locking_ready(struct exec *x, const struct entry *e);
 /* Locks only the request's keys at this node. Returns false if that is not possible at once. */
 bool locking_try_here(struct exec *x, const struct entry *e);
+
+/* Returns the id of the session's locks, or zeros if it has none. */
+struct lock_id locking_id(const struct session *s);
 
 /* ---- with HOLDS_LOCKS ---- */
 

@@ -7,16 +7,15 @@
 #include "server/command/atomic/used_keys.h"
 #include "server/command/refuse.h"
 #include "server/core/changes.h"
-#include "server/nodes/near/read_locks.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/gather/gather.h"
 #include "server/nodes/remote/gather/several_nodes.h"
 #include "server/nodes/remote/gather/split_transaction.h"
 #include "server/nodes/remote/link/link.h"
+#include "server/nodes/remote/locks/locking.h"
 #include "server/nodes/remote/snapshot/locate.h"
 #include "server/nodes/remote/snapshot/snapshot_share.h"
 #include "server/nodes/remote/transaction_frame.h"
-#include "server/push/park.h"
 
 enum {
     CONFLICTS_MAX = 16,
@@ -24,23 +23,18 @@ enum {
     REDIRECTS_MAX = 32,
     /* Further redirects mean that nodes disagree about a key, so the next question comes after a pause. */
     QUICK_REDIRECTS = 4,
-    LOCK_MIN_MS = 20,
     DRIFT_PART = 4 /* the clock of another node may be faster by one part in so many */
 };
 
 struct snapshot {
-    enum { BACKS_OFF, READS, CHECKS, IS_VALID } step;
-    instant backoff;
+    enum { LOCKS, READS, CHECKS, IS_VALID } step;
     unsigned conflicts, redirects;
     uint32_t failures; /* of the gather, when the redirects were last forgotten */
     uint32_t reads;    /* the gather's first parts are READs, and the others CHECKs */
     uint32_t skipped;  /* the READ that needs no CHECK, or FROM_NOBODY */
-    int64_t first_ns;  /* when the first attempt began */
     int64_t since_ns;  /* the keys of this node must not change from then on */
     struct clock_sample began;
-    struct share_terms terms;
     struct share_keys own;
-    bool has_locks;
     struct redirected_key *redirected;
 };
 
@@ -76,37 +70,11 @@ bool snapshot_is_possible(struct exec *x, const struct transaction *t)
 
 /* ---- attempts ---- */
 
-static void unlock_own(struct snapshot *s)
-{
-    if (s->has_locks)
-        share_unlock(s->own.x, s->terms.token);
-    s->has_locks = false;
-}
-
 static void snapshot_free(struct snapshot *s)
 {
-    unlock_own(s);
     locate_forget(&s->redirected);
     out_free(&s->own.hashes);
     free(s);
-}
-
-/* The time so far shows how long a round trip may take. */
-static struct share_terms locking_terms(const struct snapshot *s)
-{
-    int64_t ample_ns = 4 * (clock_ticks_ns() - s->first_ns);
-
-    return (struct share_terms){.token = s->terms.token,
-                                .lock_ms = (uint16_t)MIN(LOCK_MIN_MS + ample_ns / 1000000, SHARE_LOCK_MAX_MS),
-                                .recent_ns = s->conflicts > 1 ? INT64_MAX : ample_ns};
-}
-
-static void lock_own(struct snapshot *s)
-{
-    struct share_terms terms = locking_terms(s);
-
-    share_lock(&s->own, &terms);
-    s->has_locks = true;
 }
 
 static void begin_attempt(struct exec *x, struct snapshot *s)
@@ -121,9 +89,7 @@ static void after_conflict(struct exec *x, struct gather *g, struct snapshot *s)
 {
     counter_add(x->counters, gather_conflicts, 1);
     s->conflicts++;
-    s->step = BACKS_OFF;
-    s->backoff = read_locks_backoff(x->server->read_locks);
-    unlock_own(s);
+    s->step = LOCKS;
     gather_restart(x, g);
 }
 
@@ -140,8 +106,6 @@ static struct gather *begin(struct exec *x)
     g->free_snapshot = snapshot_free;
     s->own.x = &x->worker->exec;
     begin_attempt(x, s);
-    s->first_ns = s->since_ns;
-    s->terms.token = joint_keys_process(x->server->joint_keys) + (uint64_t)s->first_ns;
     return g;
 }
 
@@ -149,13 +113,12 @@ static struct gather *begin(struct exec *x)
 
 enum outcome { GOES_ON, WAITS_OR_ANSWERED, CONFLICT, GIVES_UP };
 
-static enum outcome back_off(struct exec *x, struct snapshot *s)
+static enum outcome lock(struct exec *x, const struct entry *e, struct gather *g, struct snapshot *s)
 {
-    if (is_before(x->steady, s->backoff) && is_before(s->backoff, gather_of(x)->deadline) &&
-        exec_park_early(x, (span){0}, s->backoff, "another-node"))
+    if (!locking_ready(x, e))
         return WAITS_OR_ANSWERED;
-    s->terms = locking_terms(s);
-    lock_own(s);
+    if ((s->own.lock = locking_id(x->session)).node != 0 && s->conflicts == 1)
+        gather_renew(x, g);
     begin_attempt(x, s);
     return GOES_ON;
 }
@@ -211,10 +174,9 @@ static bool needs_check(const struct gather *g, const struct snapshot *s, uint32
 
 static enum outcome send_checks(struct exec *x, struct gather *g, struct snapshot *s)
 {
-    struct share_terms terms = s->terms;
+    struct share_terms terms = {.is_check = true, .token = s->own.lock.token};
     struct share_part part;
 
-    terms.is_check = true;
     share_put_terms(&part, &terms);
     s->step = CHECKS;
     s->reads = g->parts_len;
@@ -231,7 +193,7 @@ static enum outcome send_checks(struct exec *x, struct gather *g, struct snapsho
     return GOES_ON;
 }
 
-/* All shares have been read. Chooses the moment of the snapshot. If there are locks, CHECK also ends them. */
+/* All shares have been read. Chooses the moment of the snapshot. */
 static enum outcome choose_moment(struct exec *x, struct gather *g, struct snapshot *s)
 {
     int64_t age_ns = elapsed_ns(s);
@@ -241,9 +203,7 @@ static enum outcome choose_moment(struct exec *x, struct gather *g, struct snaps
     out_clear(&s->own.hashes, SIZE_MAX);
     split_each_own_key(x, share_add_key, &s->own);
     is_own_quiet = share_changed_ns(&s->own) < s->since_ns;
-    if (busy > 1 || !is_own_quiet || s->terms.lock_ms > 0) {
-        if (!is_own_quiet && !is_before(x->steady, read_locks_backoff(x->server->read_locks)))
-            lock_own(s);
+    if (busy > 1 || !is_own_quiet) {
         s->skipped = FROM_NOBODY;
         s->since_ns = clock_ticks_ns();
     } else if (busy == 0) {
@@ -280,7 +240,7 @@ static enum outcome read_shares(struct exec *x, struct gather *g, struct snapsho
     s->failures = g->failures;
     if ((follow_redirects(x, g, s) && s->redirects > REDIRECTS_MAX) || (g->parts_len == 0 && needs_detour(x)))
         return GIVES_UP;
-    share_put_terms(&part, &s->terms);
+    share_put_terms(&part, &(struct share_terms){.token = s->own.lock.token});
     open = split_ask(x, g, s->redirected, &part.request);
     if (open && !split_is_possible(x, s->redirected))
         return GIVES_UP;
@@ -332,9 +292,9 @@ static bool is_own_valid(struct exec *x, const struct gather *g)
 }
 
 /* Returns GOES_ON if only the share of this node is left. */
-static enum outcome attempt(struct exec *x, struct gather *g, struct snapshot *s)
+static enum outcome attempt(struct exec *x, const struct entry *e, struct gather *g, struct snapshot *s)
 {
-    enum outcome outcome = s->step == BACKS_OFF ? back_off(x, s) : GOES_ON;
+    enum outcome outcome = s->step == LOCKS ? lock(x, e, g, s) : GOES_ON;
 
     if (outcome == GOES_ON && s->step == READS)
         outcome = read_shares(x, g, s);
@@ -345,7 +305,7 @@ static enum outcome attempt(struct exec *x, struct gather *g, struct snapshot *s
     return outcome == GOES_ON && !is_own_valid(x, g) ? CONFLICT : outcome;
 }
 
-bool snapshot_ready(struct exec *x)
+bool snapshot_ready(struct exec *x, const struct entry *e)
 {
     struct gather *g = gather_of(x) != NULL ? gather_of(x) : begin(x);
     enum outcome outcome;
@@ -353,7 +313,7 @@ bool snapshot_ready(struct exec *x)
     if (g == NULL)
         return false;
     x->session->modes |= SESSION_MULTI; /* see gather_waits_in_multi() */
-    while ((outcome = attempt(x, g, g->snapshot)) == CONFLICT && g->snapshot->conflicts < CONFLICTS_MAX)
+    while ((outcome = attempt(x, e, g, g->snapshot)) == CONFLICT && g->snapshot->conflicts < CONFLICTS_MAX)
         after_conflict(x, g, g->snapshot);
     if (outcome == GOES_ON) {
         CHECK(g->snapshot->step == IS_VALID);

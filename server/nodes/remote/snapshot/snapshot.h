@@ -15,23 +15,22 @@
  * (2) Expiry, eviction and dropped groups have no time. If a key vanishes between the moment and READ, it
  * only seems to have vanished a round trip earlier. CHECK counts the keys, to notice one that has vanished
  *     since READ. No lock prevents this, so later attempts of a large transaction accept it.
- * (3) After a conflict, READ locks the keys until CHECK (near/read_locks.h). At first it locks only those
- *     that have changed lately. A key whose writers wait is not among them, so its locks run out.
- * (4) A node that lacks some keys of its share executes nothing, and says where they are.
- * (5) After too many attempts, the joint node executes the transaction.
+ * (3) After a conflict, the transaction locks its keys (locks/locking.h). A share whose lock has lasted is
+ * quiet. (4) A node that lacks some keys of its share executes nothing, and says where they are. (5) After
+ * too many attempts, the joint node executes the transaction.
  *
  * tests/system/forms/snapshot_model.py searches these steps. */
 #ifndef CORRAL_SNAPSHOT_H
 #define CORRAL_SNAPSHOT_H
 
-#include "server/core/command.h"
+#include "server/core/batch.h"
 #include "server/core/transaction.h"
 
 /* Returns true if the transaction only reads, and none of its requests combines keys of several nodes. */
 bool snapshot_is_possible(struct exec *x, const struct transaction *t);
 /* Returns true if EXEC should run. Otherwise it waits, was answered, or needs another plan. In the last case,
  * the transaction's `needs_joint_node` is set. */
-bool snapshot_ready(struct exec *x);
+bool snapshot_ready(struct exec *x, const struct entry *exec);
 /* Call it when any EXEC is alone with its keys. Returns false if they have changed since snapshot_ready(). */
 bool snapshot_may_read(struct exec *x);
 

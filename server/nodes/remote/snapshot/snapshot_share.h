@@ -1,8 +1,8 @@
-/* snapshot_share.h - what each node does for its share of a snapshot: it dates and locks the keys.
+/* snapshot_share.h - what each node does for its share of a snapshot: it dates the keys.
  *
  * A share is a TRANSACTION with an extra part. Its word is "snapshot", and its data is:
  *
- *   1 is_check   8 token   2 lock_ms   8 recent_ns
+ *   1 is_check   8 token   10 zeros, with which a node of 0.4.0 asks for locks that it can do without
  *
  * The answer is an error, a list of the keys that other nodes have (locate.h), or the reply of EXEC followed
  * by a stamp. For a CHECK, that reply is an empty array.
@@ -12,16 +12,11 @@
 #define CORRAL_SNAPSHOT_SHARE_H
 
 #include "server/core/command.h"
-
-/* No lock lasts longer, and no write waits longer for all locks together. Memcached clients give up a server
- * after half a second. */
-enum { SHARE_LOCK_MAX_MS = 200 };
+#include "server/nodes/near/key_locks.h"
 
 struct share_terms {
     bool is_check;
-    uint64_t token;    /* names the locks */
-    uint16_t lock_ms;  /* 0: no locks */
-    int64_t recent_ns; /* only keys that have changed within this time are locked */
+    uint64_t token; /* of the transaction's locks, or 0 */
 };
 
 /* The times are those of the answering process. */
@@ -47,17 +42,14 @@ bool share_read_stamp(struct slice answer, struct share_stamp *stamp);
 struct share_keys {
     struct exec *x;
     struct out hashes;
-    uint32_t existing; /* only counted for a stamp */
+    struct lock_id lock; /* which the transaction may have for them */
+    uint32_t existing;   /* only counted for a stamp */
 };
 /* For keys_each(). If memory is short, the keys count as changed. */
 void share_add_key(void *keys, struct slice name);
-/* Returns when one of the keys last changed, or 0 if there are none. */
+/* Returns when one of the keys last changed, or 0 if there are none. Changes before their lock do not count.
+ */
 int64_t share_changed_ns(const struct share_keys *keys);
-void share_lock(struct share_keys *keys, const struct share_terms *terms);
-void share_unlock(struct exec *x, uint64_t token);
-
-/* Call it before any request is executed. Returns false if it writes a locked key, and waits. */
-bool share_admits(struct exec *x, const struct command *command, const struct request *rq);
 
 /* ---- answering another node ---- */
 
