@@ -9,15 +9,9 @@ from .forms import Command, Maker, Words
 from .history import Access, Outcome, Request
 
 FORMS = ("plain", "multi-key", "pipeline", "noreply", "multi", "watch", "script", "undeclared")
-# A cluster does not keep these in order yet. The seeds, and `all` with several nodes, leave them out.
-PENDING_IN_CLUSTER = ("multi-key", "pipeline", "noreply", "multi")
 # Only these errors promise that the request has changed nothing.
 REFUSALS = ("nothing was done", "cannot be executed", "OOM", "EXECABORT", "TRYAGAIN", "BUSY", "NOREPLICAS")
 SCRIPTS = ("script", "undeclared")
-
-
-def all_forms(is_cluster: bool) -> list[str]:
-    return [form for form in FORMS if not (is_cluster and form in PENDING_IN_CLUSTER)]
 
 
 class Connection(NamedTuple):

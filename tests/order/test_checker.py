@@ -90,7 +90,7 @@ class Planted(unittest.TestCase):
             self.assertEqual(len(check(parse("a 2 3 x=1", "b 5 6 x?"), [loss])), anomalies, loss)
         self.assertEqual(len(check(parse("a 0 1 x=1", "a 2 3 x=", "b 4 5 x?1"), [(0, 9)])), 1)
 
-    def test_faults_excuse_only_halves_of_scripts_and_lost_noreply(self) -> None:
+    def test_faults_excuse_only_halves_of_split_requests_and_lost_noreply(self) -> None:
         def count(form: str, fault: tuple[int, int], write: str) -> int:
             history = parse("a 0 1 x=1 y=1", write, "b 4 5 x?2 y?1" if "x" in write else "b 4 5 y?1")
             return len(check(relaxed([history[0], history[1]._replace(form=form), history[2]], [fault]), [fault]))
@@ -98,7 +98,8 @@ class Planted(unittest.TestCase):
         half, lost = "a 2 3 x=2 y=2 unknown", "a 2 3 y=2"
         self.assertEqual([count("undeclared", (3, 4), half), count("noreply", (3, 4), lost)], [0, 0])
         self.assertEqual([count("undeclared", (4, 5), half), count("noreply", (4, 5), lost)], [1, 1])
-        self.assertEqual([count(form, (3, 4), half) for form in ("script", "multi", "multi-key")], [1, 1, 1])
+        self.assertEqual([count(form, (3, 4), half) for form in ("script", "watch", "multi", "multi-key")], [1, 1, 0, 0])
+        self.assertEqual([count(form, (4, 5), half) for form in ("multi", "multi-key")], [1, 1])
         self.assertEqual(count("undeclared", (3, 4), "a 2 3 x=2 y=2"), 1)
 
     def test_unknown_outcome(self) -> None:

@@ -14,9 +14,9 @@ from workload import PORT, Workload
 
 sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
 from order.checker import check  # noqa: E402
-from order.faults import needless, relaxed  # noqa: E402
+from order.faults import by_key, needless, relaxed  # noqa: E402
 from order.forms import Maker  # noqa: E402
-from order.recorder import Connection, Recorder, all_forms  # noqa: E402
+from order.recorder import FORMS, Connection, Recorder  # noqa: E402
 
 CLIENTS, KEYS, DEPTH = 4, 4, 6
 STEPS = 4    # of each client in a burst
@@ -38,8 +38,7 @@ class Orders(Workload):
     def __init__(self, *scene, has_all_forms=False):
         super().__init__(*scene)
         self.plan, self.rng = self.weather.plan, random.Random("orders %d" % self.seed)
-        forms = all_forms(is_cluster=len(self.hosts) > 1)
-        self.forms = forms if has_all_forms or self.rng.random() < 0.5 else self.rng.sample(forms, 3)
+        self.forms = FORMS if has_all_forms or self.rng.random() < 0.5 else self.rng.sample(FORMS, 3)
         self.prefix, self.numbers = self.rng.choice(["order:kept:", "order:"]), itertools.count()
         self.recorders = [Recorder(Maker(random.Random(self.rng.random()), itertools.count(n, CLIENTS), 0), self.connect, now)
                           for n in range(CLIENTS)]
@@ -76,9 +75,11 @@ class Orders(Workload):
         history = [request for recorder in self.recorders for request in recorder.history]
         errors = [(request, text) for recorder in self.recorders for request, text in recorder.errors]
         self.errors.update(text for _, text in errors)
-        if self.plan.is_full:  # a write with noreply gets no error if there is no room
-            history = [one for request in history
-                       for one in (relaxed([request], always) if request.form == "noreply" else [request])]
+        if self.plan.is_full:  # without room, a write with noreply gets no error, and a node refuses only its own part
+            unsure = {id(request) for request, _ in errors if request.form.startswith("multi") and len(self.hosts) > 1}
+            history = [one for request in history for one in (
+                relaxed([request], always) if request.form == "noreply" else
+                by_key(request) if id(request) in unsure else [request])]
             errors = [(request, text) for request, text in errors if "memory" not in text.lower()]
         return ([Violation(str(anomaly), anomaly.kind, []) for anomaly in check(relaxed(history, weather.faulty), losses)] +
                 [Violation("%s: %s" % error, "an error without a fault", []) for error in needless(errors, weather.faulty)])

@@ -23,6 +23,12 @@ setup() { load helper; }
 }
 
 # bats test_tags=extended,alone
+@test "the judge of the order finds nothing in three nodes" {
+    "$CORRAL_ROOT/tests/order/judge" --nodes 3 --threads 2 --forms multi-key+pipeline+noreply+multi all --requests 5000 -- \
+        --cluster-forward-timeout 10000 --cluster-hold-ms 10000 3>&-
+}
+
+# bats test_tags=extended,alone
 @test "the judge of the order finds nothing in a cluster whose nodes stop and join" {
     "$CORRAL_ROOT/tests/order/judge" --nodes 4 --threads 2 --forms all --steps restart --requests 10000 -- \
         --cluster-forward-timeout 10000 --cluster-hold-ms 10000 3>&-

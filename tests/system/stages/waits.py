@@ -40,6 +40,11 @@ class Wait:
             if binascii.crc_hqx(self.key.encode(), 0) % 16384 in self.at.slots:
                 break
 
+    @property
+    def waiting(self):
+        """The node that counts the request as blocked."""
+        return self.at
+
     def prepare(self):
         pass
 
@@ -124,9 +129,14 @@ class Pause(Wait):
 
 
 class Several(Pause):
-    """for one of several nodes"""
+    """for the locks of one of several nodes"""
     places = ("there",)
     answer = ":0"
+    served = {"there": "-NOPERM..."} # no node has executed its part yet
+
+    @property
+    def waiting(self):
+        return self.entry
 
     def request(self):
         return [("DEL", self.key, next_key(self.entry, "several"))]
@@ -234,7 +244,7 @@ def told(world, client, wait):
 
 def closed(world, client, wait):
     client.disappear()
-    until(lambda: blocked(wait.at) == 0)
+    until(lambda: blocked(wait.waiting) == 0)
     return None
 
 
@@ -246,7 +256,7 @@ def play(world, kind, place, end, number):
     client = Client(world)
     wait.prepare()
     client.begin(wait)
-    until(lambda: blocked(wait.at) > 0)
+    until(lambda: blocked(wait.waiting) > 0)
     settle(wait)
     wanted = end(world, client, wait)
     if wanted is None: # whoever comes next gets what the client did not wait for
