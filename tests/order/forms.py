@@ -47,9 +47,9 @@ class Maker:
         [name] = self.random.choices(("GET", "SET", "DEL"), (10, 9, 1))
         return Command(name, [self.random.choice(keys)], next(self.values))
 
-    def several(self, keys: Sequence[str]) -> list[Command]:
+    def several(self, keys: Sequence[str], most: int = 4) -> list[Command]:
         """Often repeats one command, because a cluster has special paths for transactions that only read, fill or delete."""
-        commands = [self.plain(keys) for _ in range(self.random.randint(2, 4))]
+        commands = [self.plain(keys) for _ in range(self.random.randint(2, most))]
         [name] = self.random.choices(("GET", "SET", "SETEX", "DEL", None), (5, 2, 3, 1, 8))
         return [command._replace(name=name or command.name) for command in commands]
 

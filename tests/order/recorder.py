@@ -70,12 +70,12 @@ class Recorder:
         if form in ("plain", "multi-key"):
             command = maker.plain(keys) if form == "plain" else maker.multi_key(keys)
             return Planned(form, [command], [maker.words(command)])
-        commands = maker.several(keys)
+        commands = maker.several(keys, maker.random.choice((4, 16)) if form in SCRIPTS else 4)
         if form == "multi":
             if maker.random.random() < 0.2:
                 commands[0] = maker.multi_key(keys)
             return Planned(form, commands, maker.transaction(commands))
-        declared = len(commands) if form == "script" else maker.random.randrange(len(commands))
+        declared = len(commands) if form == "script" else maker.random.randrange(min(4, len(commands)))
         script = maker.script(commands, declared)
         return Planned(form, commands, [("MULTI",), script, ("EXEC",)] if maker.random.random() < 0.2 else [script])
 

@@ -35,10 +35,11 @@ class Orders(Workload):
     joint node would soon have the old ones."""
     NAME = "orders"
 
-    def __init__(self, *scene, has_all_forms=False):
+    def __init__(self, *scene, forms=(), pause=PAUSE, keys=KEYS):
         super().__init__(*scene)
         self.plan, self.rng = self.weather.plan, random.Random("orders %d" % self.seed)
-        self.forms = FORMS if has_all_forms or self.rng.random() < 0.5 else self.rng.sample(FORMS, 3)
+        self.forms = forms or (FORMS if self.rng.random() < 0.5 else self.rng.sample(FORMS, 3))
+        self.pause, self.keys = pause, keys
         self.prefix, self.numbers = self.rng.choice(["order:kept:", "order:"]), itertools.count()
         self.recorders = [Recorder(Maker(random.Random(self.rng.random()), itertools.count(n, CLIENTS), 0), self.connect, now)
                           for n in range(CLIENTS)]
@@ -56,9 +57,9 @@ class Orders(Workload):
     def play(self):
         """A client that still waits for a frozen node misses the burst."""
         series, busy = 0, set()
-        while not self.over.wait(self.rng.uniform(0, PAUSE)):
+        while not self.over.wait(self.rng.uniform(0, self.pause)):
             series += self.rng.random() < 0.6
-            keys = ["%s%d:%d" % (self.prefix, series, n) for n in range(KEYS)]
+            keys = ["%s%d:%d" % (self.prefix, series, n) for n in range(self.keys)]
             for recorder in self.recorders:
                 if recorder not in busy:
                     busy.add(recorder)
