@@ -63,7 +63,7 @@ def many_consumers(z: Size) -> Rows:
 
     yield lambda: [("XGROUP", "CREATE", "s", "g", "$", "MKSTREAM"),
                    *[("XGROUP", "CREATECONSUMER", "s", "g", name(j)) for j in range(z.n)],
-                   *[("XGROUP", "CREATE", "fan", name(j), "$", "MKSTREAM") for j in range(z.n // 10)]]
+                   *[("XGROUP", "CREATE", "fan", name(j), "$", "MKSTREAM") for j in range(z.n // 10 + 1)]]
     yield Row("XADD, XREADGROUP",
               lambda i: [("XADD", "s", "MAXLEN", "~", 1000, "*", "job", i),
                          ("XREADGROUP", "GROUP", "g", name(z.some(i + 1)), "NOACK", "STREAMS", "s", ">")])
