@@ -6,6 +6,7 @@
 #include "server/nodes/remote/gather/gather.h"
 #include "server/nodes/remote/link/detour.h"
 #include "server/nodes/remote/locks/lock_share.h"
+#include "server/nodes/remote/locks/locking.h"
 
 enum { ROUND_TRIP_MS = 10 };
 
@@ -56,6 +57,8 @@ static bool has_waited(const struct exec *x, const struct entry *e, const struct
     if (g != NULL)
         return (g->failures > 0 || since(x->steady, arrived).ms >= ROUND_TRIP_MS) &&
                has_met_fault(x, arrived);
+    if (f == NULL && locking_is_for_one(x->session)) /* it has waited for its locks */
+        return since(x->steady, arrived).ms >= ROUND_TRIP_MS && has_met_fault(x, arrived);
     return f != NULL && f->ask->tries > 0 &&
            (e->command->asks != ASK_BY_QUEUE || f->ask->lost || has_met_fault(x, arrived));
 }
@@ -94,7 +97,11 @@ static bool look_for_client(struct exec *x, const struct entry *e, const struct 
     d->guard.goes_last =
         !wait_budget_is_charged(x) && !x->worker->finishing && since(x->steady, d->arrived).ms < max_wait_ms;
     x->guard = &d->guard;
-    return late_delete_waits(x->worker, x->guard);
+    if (!late_delete_waits(x->worker, x->guard))
+        return false;
+    if (gather_of(x) == NULL && locking_is_for_one(x->session))
+        locking_end(x->worker, x->session); /* the locks would keep the earlier SET waiting */
+    return true;
 }
 
 /* If a new delete is handed back, it returns with a guard. A delete that this node has split into parts, for
