@@ -169,7 +169,7 @@ EOF
             name = redis[name]
         else if (name ~ /^(connections_received|commands_processed|net_.*_bytes)$/)
             name = "total_" name
-        else if (name ~ /^(link|call|forward|hints|near|gather|redirect|handover|batches|joint|joined|standby)_/)
+        else if (name ~ /^(link|call|forward|hints|near|gather|locks|redirect|handover|batches|joint|joined|standby)_/)
             name = "cluster_" name
         else if (name !~ /^mc_(dumps|detail_left_out)$/)
             sub(/^mc_/, "", name)

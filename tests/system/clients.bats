@@ -265,7 +265,7 @@ wrong_values()
     local command
 
     "$CORRAL_BIN/corral" --help | sed -n 's/^  \([a-z][a-z-]*\) .*/\1/p' | sort -u >"$BATS_TEST_TMPDIR/commands"
-    is 26 grep -c . "$BATS_TEST_TMPDIR/commands"
+    is 27 grep -c . "$BATS_TEST_TMPDIR/commands"
     while read -r command; do
         run "$CORRAL_BIN/corral" "$command" --help
         [ "$status" -eq 0 ]
