@@ -99,9 +99,9 @@ enum peer_knows {
     PEER_KNOWS_IN_ANSWER = 255,
     /* What every supported version announces. Nodes of 0.4.0 test these bits one by one. */
     PEER_KNOWS_BASICS = 0xffe4,
-    PEER_KNOWS_LASTING_MOVES = 1 << 16, /* it is newer than 0.4.0. The next release takes the next bit */
-    PEER_KNOWS_LOCKS = PEER_KNOWS_LASTING_MOVES,
-    PEER_FEATURES = PEER_KNOWS_BASICS | PEER_KNOWS_LASTING_MOVES /* those of this version */
+    PEER_IS_AFTER_0_4 = 1 << 16, /* it is newer than 0.4.0. The next release takes the next bit */
+    PEER_KNOWS_LOCKS = PEER_IS_AFTER_0_4,
+    PEER_FEATURES = PEER_KNOWS_BASICS | PEER_IS_AFTER_0_4 /* those of this version */
 };
 
 enum peer_dialect { PEER_RESP2, PEER_RESP3, PEER_TEXT, PEER_BINARY };

@@ -499,8 +499,8 @@ static void ask(struct move *m, uint16_t member)
     m->paused_until.ms = 0;
     m->is_wrapped = !m->options.bare && link_is_up(l);
     if (m->is_wrapped) {
-        m->is_lasting = link_knows(l, PEER_KNOWS_LASTING_MOVES) && store_spares_keys(w->server->store);
-        if (m->options.kind == PEER_TAKE && !link_knows(l, PEER_KNOWS_LASTING_MOVES))
+        m->is_lasting = link_knows(l, PEER_IS_AFTER_0_4) && store_spares_keys(w->server->store);
+        if (m->options.kind == PEER_TAKE && !link_knows(l, PEER_IS_AFTER_0_4))
             loads_note_unknown(w);
         if (m->is_lasting)
             o.max_wait_ms = lasting_wait_ms(w, m);

@@ -345,11 +345,11 @@ unsigned key_locks_sweep(struct key_locks *l, instant now, bool (*has_failed)(vo
         return 0;
     if (has_failed != NULL)
         l->swept = now;
-    HASH_ITER(hh, l->entries, e, next)
-    {
+    for (e = l->entries; e != NULL; e = next) {
         bool is_suspicious =
             has_failed != NULL && e->is_granted && since(now, e->granted_at).ms >= SUSPICIOUS_MS;
 
+        next = e->hh.next;
         if ((e->kind == LOCK_OF_SCRIPT && e->is_granted) ||
             (is_before(now, e->until) && !(is_suspicious && has_node(e, has_failed, arg))))
             continue;

@@ -89,7 +89,7 @@ static bool takes_notes(const struct server *server)
 /* Any node may be the home, its standby or that of this node. */
 static bool all_know_script_hosts(struct worker *w)
 {
-    return joint_all_know(w, PEER_KNOWS_LASTING_MOVES);
+    return joint_all_know(w, PEER_IS_AFTER_0_4);
 }
 
 /* Prefers a granule that is not going to move. Returns 0 if this node serves none. */

@@ -243,7 +243,7 @@ static bool has_lost_script_host(const struct question *q)
 {
     const struct link *l = links_find(q->worker->links, q->member);
 
-    return link_is_up(l) && !link_knows(l, PEER_KNOWS_LASTING_MOVES);
+    return link_is_up(l) && !link_knows(l, PEER_IS_AFTER_0_4);
 }
 
 static void call_back(struct worker *w, enum stay_kind kind)

@@ -28,7 +28,7 @@ struct joint_state {
         uint64_t version;
         uint64_t tag; /* joint_common_tag() of a script or EXEC */
     } placed;
-    bool has_brief_moves; /* when all slots were last served, some node lacked PEER_KNOWS_LASTING_MOVES */
+    bool has_brief_moves; /* when all slots were last served, some node lacked PEER_IS_AFTER_0_4 */
 };
 
 enum {

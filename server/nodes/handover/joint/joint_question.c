@@ -149,7 +149,7 @@ void joint_take_loads(struct worker *w, const struct question *q, const struct k
     struct key named;
 
     if (q->brings_loads && protect_key_has_rule(&w->exec, key) &&
-        !link_knows(links_find(w->links, q->member), PEER_KNOWS_LASTING_MOVES))
+        !link_knows(links_find(w->links, q->member), PEER_IS_AFTER_0_4))
         loads_note_unknown(w);
     if (move_open_loads(w, trip, &named, &record) && named.hash == key->hash)
         loads_take(w, key, record, written, q->settled);

@@ -227,7 +227,7 @@ void joint_tick(struct worker *w)
     routes_enter(w->server, &w->routes);
     if (w->routes.routes != NULL) {
         if (sizes.away > 0 && w->routes.routes->unserved_since.ms == 0) /* a dead node has no link */
-            w->links->joint->has_brief_moves = !joint_all_know(w, PEER_KNOWS_LASTING_MOVES);
+            w->links->joint->has_brief_moves = !joint_all_know(w, PEER_IS_AFTER_0_4);
         (void)joint_keys_give_up(j, presence_of, is_worth_waiting, w, w->steady,
                                  (span){SILENCES * option_live(w->exec.options, cluster_lease_ms)});
         joint_report_lost(w);

@@ -114,7 +114,7 @@ static void ask_member(struct exec *x, struct gather *g, struct ask *p, enum kin
     uint16_t member = view_find(view, &p->to);
     const struct link *l = view_lives(view, member) ? links_to(x->worker->links, member) : NULL;
     /* Only a link that is up shows the version of its node. */
-    bool is_old = link_is_up(l) && !link_knows(l, PEER_KNOWS_LASTING_MOVES);
+    bool is_old = link_is_up(l) && !link_knows(l, PEER_IS_AFTER_0_4);
 
     p->state = view_lives(view, member) && !is_old ? ASK_OPEN : ASK_GONE;
     if (p->state == ASK_OPEN && kind == UNBLOCK && p->lost)

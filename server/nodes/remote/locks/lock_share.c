@@ -76,8 +76,11 @@ static bool read_share(struct exec *x, struct slice body, struct share *s)
 
     if (body.len < head)
         return false;
-    for (size_t at = SHARE_HEAD_BYTES; at < head; at += 8)
-        out_append(&s->nodes, &(uint64_t){number_get(body.data + at, 8)}, 8);
+    for (size_t at = SHARE_HEAD_BYTES; at < head; at += 8) {
+        uint64_t node = number_get(body.data + at, 8);
+
+        out_append(&s->nodes, &node, sizeof node);
+    }
     left = s->names = (struct slice){body.data + head, body.len - head};
     while (cut_key(&left, &flags, &db, &name)) {
         struct locked_key key = {store_key_in(x->store, db, name).hash, flags & LOCK_KEY_WRITES};

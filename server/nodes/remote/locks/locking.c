@@ -598,7 +598,7 @@ bool locking_resume(struct exec *x, const struct entry *e)
 {
     struct session *s = x->session;
 
-    if (s->locking->step != HAS_ENDED_ATTEMPTS && !locking_acquire(x))
+    if (s->locking != NULL && s->locking->step != HAS_ENDED_ATTEMPTS && !locking_acquire(x))
         return false;
     if (s->locking != NULL && queue_place(s, e->end) > s->locking->ends)
         locking_end(x->worker, s);
