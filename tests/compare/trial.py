@@ -118,3 +118,4 @@ class Trial(contextlib.ExitStack):
         calls, request_bytes, answer_bytes = (now - then for now, then in zip(totals(), before))
         self.counts.update({MESSAGES: calls, TRAFFIC: (request_bytes + answer_bytes) // 1000})
         self.result.has_borrowed = self.nodes[0].info("everything")["cluster_joined_keys_taken"] != "0"
+        self.result.has_locked = any(node.info("everything").get("cluster_locks_taken", "0") != "0" for node in self.nodes)

@@ -17,6 +17,7 @@ class Result:
     limits: dict = dataclasses.field(default_factory=dict)
     first_error: str = ""
     has_borrowed: bool = False  # keys have moved to the joint node
+    has_locked: bool = False  # requests have locked keys of several nodes, which takes a second round trip
 
 
 def is_clearly_worse(count, now, before, has_borrowed):
@@ -37,5 +38,6 @@ def failures(results, count):
             yield f"{server}: more than {limit}"
         if earlier not in results or count in (MESSAGES, TRAFFIC) and results[earlier].counts[ERRORS] > 0:
             continue
-        if is_clearly_worse(count, now, results[earlier].counts[count], results[server].has_borrowed):
+        trips = 2 if count == MESSAGES and results[server].has_locked and not results[earlier].has_locked else 1
+        if is_clearly_worse(count, now / trips, results[earlier].counts[count], results[server].has_borrowed):
             yield f"{server}: worse than before"
