@@ -21,7 +21,8 @@ enum {
     RETRY_MS = 20,
     SHARE = 8,          /* all streams together use at most one eighth of maxmemory, plus a record each */
     CONGESTED_PART = 4, /* from this part of the limit on, publishers are slowed down */
-    ABSENCE_MS = 3000,  /* a peer that has left the view may return within this time without harm */
+    NEW_PEER_MS = 1000,
+    ABSENCE_MS = 3000, /* a peer that has left the view may return within this time without harm */
     CLOCK_KEPT_MS = 5000,
 };
 
@@ -31,6 +32,7 @@ struct peer {
     uint64_t mark, boots;
     bool is_member, is_leaving; /* in the view */
     instant forget_at;          /* if it is no member */
+    instant member_since;
     struct peer *prev, *next;
 
     struct out backlog; /* the unconfirmed records begin at backlog.sent */
@@ -421,6 +423,8 @@ void peer_streams_follow(struct server *server, const struct view *view, uint16_
         if (i == self || !view_lives(view, i) ||
             (p = meet(server, &view->members[i].id, routes_boots(&view->members[i]), now)) == NULL)
             continue;
+        if (!p->is_member)
+            p->member_since = now;
         p->is_given_up &= p->is_member;
         p->is_member = p->was_member = true;
         p->is_leaving = view->members[i].state == VIEW_LEAVING;
@@ -619,7 +623,9 @@ static bool begin_taking(struct server *server, struct arrival *a, uint64_t for_
     update_clock(p, a->ahead, a->now);
     a->ahead = p->ahead;
     a->received = p->received;
-    a->counted_from = after(s->last_subscribed, (span){PEER_COUNTS_WAIT_MS});
+    /* The reply to SUBSCRIBE may not have waited for a new peer, whose link was not up yet. */
+    if (p->is_member && since(s->last_subscribed, p->member_since).ms >= NEW_PEER_MS)
+        a->counted_from = after(s->last_subscribed, (span){PEER_COUNTS_WAIT_MS});
     p->received = MAX(p->received, end);
     p->has_ended |= is_last;
     return true;
