@@ -98,12 +98,25 @@ static bool is_granted_span(const struct lock_entry *e)
     return e->kind == LOCK_OF_SPAN && e->is_granted;
 }
 
+/* Searches begin with the oldest hold, because that one is usually granted. */
+static const struct key_hold *oldest_hold(struct key_locks *l, uint64_t hash)
+{
+    const struct key_hold *latest = *bucket_of(l, hash);
+
+    return latest != NULL ? latest->prev : NULL;
+}
+
+static const struct key_hold *later_hold(const struct key_hold *h)
+{
+    return h->prev->next == h ? h->prev : NULL;
+}
+
 static bool is_covered(struct key_locks *l, struct locked_key key)
 {
-    const struct key_hold *h = *bucket_of(l, key.hash);
+    const struct key_hold *h = oldest_hold(l, key.hash);
 
     while (h != NULL && !(clashes(h, key) && is_granted_span(h->entry)))
-        h = h->next;
+        h = later_hold(h);
     return h != NULL;
 }
 
@@ -123,10 +136,10 @@ static bool has_kind_ahead(const struct key_locks *l, const struct lock_entry *e
 
 static bool has_key_ahead(struct key_locks *l, const struct key_hold *own)
 {
-    const struct key_hold *h = *bucket_of(l, own->key.hash);
+    const struct key_hold *h = oldest_hold(l, own->key.hash);
 
     while (h != NULL && !(clashes(h, own->key) && is_ahead(h->entry, own->entry)))
-        h = h->next;
+        h = later_hold(h);
     return h != NULL;
 }
 
@@ -210,6 +223,7 @@ static void wake_if_ready(struct key_locks *l, struct lock_entry *e)
 static void remove_entry(struct key_locks *l, struct lock_entry *e)
 {
     bool concerns_scripts = l->scripts > 0;
+    bool is_in_the_way = e->is_granted || e->place + 1 < l->places;
 
     HASH_DEL(l->entries, e);
     l->scripts -= e->kind == LOCK_OF_SCRIPT;
@@ -221,7 +235,7 @@ static void remove_entry(struct key_locks *l, struct lock_entry *e)
         DL_DELETE(first, h);
         atomic_store_explicit(bucket_of(l, h->key.hash), first, memory_order_release);
     }
-    for (const struct key_hold *own = e->holds; own < e->holds + e->holds_len; own++) {
+    for (const struct key_hold *own = e->holds; is_in_the_way && own < e->holds + e->holds_len; own++) {
         for (const struct key_hold *h = *bucket_of(l, own->key.hash); h != NULL; h = h->next) {
             if (clashes(h, own->key))
                 wake_if_ready(l, h->entry);

@@ -28,7 +28,7 @@ struct key_locks;
 /* The beginning of struct key_locks, which every request reads. */
 struct key_locks_filter {
     _Atomic uint32_t granted; /* how many spans have locks */
-    _Alignas(64) struct key_hold *_Atomic buckets[KEY_LOCKS_BUCKETS];
+    alignas(64) struct key_hold *_Atomic buckets[KEY_LOCKS_BUCKETS];
 };
 
 struct lock_id {

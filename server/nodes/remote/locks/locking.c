@@ -61,6 +61,7 @@ struct locking {
     instant locks_since; /* no lock that it has is older */
     enum setback setback;
     bool has_queued;
+    unsigned queue; /* the party at which it has last waited, while it keeps its place or lock there */
     unsigned under_way, parties_len;
     struct party *parties; /* in the order of their ids */
 };
@@ -382,6 +383,8 @@ static void unlock(struct worker *w, struct party *p)
         calls_unlock(w, &p->id, l->token);
     p->may_have_entry = false;
     p->state = PARTY_OPEN;
+    if (p == &l->parties[l->queue])
+        l->queue = 0;
 }
 
 static void unlock_from(struct worker *w, struct locking *l, unsigned first)
@@ -446,17 +449,40 @@ static bool has_some_lock(const struct locking *l)
     return false;
 }
 
+/* Rule 5. If the span lost its place in a long queue, it would never get to the front. */
+static void return_old_locks(struct exec *x, struct locking *l)
+{
+    if (!has_some_lock(l) || since(x->steady, l->locks_since).ms <= lock_lease(x).ms / ACQUIRE_PART)
+        return;
+    if (l->is_pipeline || l->queue == 0 || l->parties[0].state != PARTY_GRANTED) {
+        set_back(l, TOO_SLOW);
+        return;
+    }
+    for (unsigned i = 0; i < l->queue; i++)
+        unlock(x->worker, &l->parties[i]);
+    if (l->parties[l->queue].state == PARTY_GRANTED)
+        l->queue = 0;
+    l->locks_since = x->steady;
+}
+
+static unsigned next_to_ask(const struct locking *l)
+{
+    return l->queue > 0 && l->parties[l->queue].state == PARTY_BUSY && !has_some_lock(l)
+               ? l->queue
+               : first_without_lock(l);
+}
+
 enum progress { WAITS, HAS_LOCKS, IS_SET_BACK };
 
 static enum progress attempt(struct exec *x, struct locking *l)
 {
     for (;;) {
-        unsigned first = first_without_lock(l);
+        unsigned first;
 
         if (l->version != x->worker->routes.routes->version)
             set_back(l, NEEDS_OTHER_NODES);
-        if (has_some_lock(l) && since(x->steady, l->locks_since).ms > lock_lease(x).ms / ACQUIRE_PART)
-            set_back(l, TOO_SLOW);
+        return_old_locks(x, l);
+        first = next_to_ask(l);
         if (l->under_way > 0)
             watch_over_calls(x, l);
         if (l->under_way > 0 && l->setback < NO_LOCKS)
@@ -471,6 +497,7 @@ static enum progress attempt(struct exec *x, struct locking *l)
             try_rest(x, l, first);
             continue;
         }
+        l->queue = first;
         ask(x, &l->parties[first], true);
         if (l->parties[first].state == PARTY_BUSY && l->setback == NO_SETBACK)
             return WAITS;
@@ -594,6 +621,12 @@ bool locking_try_here(struct exec *x, const struct entry *e)
 
 /* ---- while the requests are executed ---- */
 
+static void go_on_without_locks(struct worker *w, struct session *s)
+{
+    unlock_from(w, s->locking, 0);
+    s->has_locks = false;
+}
+
 bool locking_resume(struct exec *x, const struct entry *e)
 {
     struct session *s = x->session;
@@ -602,6 +635,8 @@ bool locking_resume(struct exec *x, const struct entry *e)
         return false;
     if (s->locking != NULL && queue_place(s, e->end) > s->locking->ends)
         locking_end(x->worker, s);
+    if (s->has_locks && since(x->steady, s->locking->locks_since).ms >= lock_lease(x).ms)
+        go_on_without_locks(x->worker, s); /* other spans may have them by now */
     return true;
 }
 
@@ -633,12 +668,10 @@ static bool waits_for_load(const struct session *s)
 
 void locking_pause(struct worker *w, struct session *s, bool is_done)
 {
-    if (is_done) {
+    if (is_done)
         locking_end(w, s);
-    } else if (s->has_locks && waits_for_load(s)) {
-        unlock_from(w, s->locking, 0);
-        s->has_locks = false;
-    }
+    else if (s->has_locks && waits_for_load(s))
+        go_on_without_locks(w, s);
 }
 
 void locking_end(struct worker *w, struct session *s)

@@ -8,7 +8,7 @@
  *
  * Rules:
  * 1. The coordinator first tries all nodes at once. If one is busy, it waits there, and keeps only the locks
- *    at nodes with lower ids. So spans cannot deadlock, and none starves.
+ *    at nodes with lower ids. So spans cannot deadlock.
  * 2. A key is locked at its home, and also at the node that has borrowed it (locations/joint_keys.h). A node
  *    with guests locks all keys of the span. The coordinator always takes part, even without keys.
  * 3. A locked key does not leave its home, and a node with locks gives no granule away. A key that is locked
@@ -18,7 +18,8 @@
  *    script takes the key. By rule 2, the span then locks it there.
  * 5. Locks are leases, and nothing is undone or finished for a failed node. They end after half of
  *    cluster-forward-timeout, or when a request waits for them and one of their nodes has failed. If a span
- *    needs a fifth of that time to get its locks, it returns them and begins again.
+ *    needs a fifth of that time to get its locks, it returns them and begins again. But a single request
+ *    keeps its place in the queue in which it waits, and tries the other nodes when it is at the front.
  * 6. If the locks cannot be had, a pipeline goes to one node after the other (request/round.h). A single
  *    request waits for a moving slot or a pause. It goes on without locks if a node has failed, or is of
  *    0.4.0.
