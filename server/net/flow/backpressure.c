@@ -230,7 +230,7 @@ static void become_patient(struct backpressure *b)
 
 static bool asks_other_nodes(const struct conn *c)
 {
-    return c->session.queue != NULL || c->session.gather != NULL;
+    return c->session.queue != NULL || c->session.gather != NULL || c->session.locking != NULL;
 }
 
 /* A guess counts until the reply is there, so that not all of the queue goes to other nodes at once. */
