@@ -25,6 +25,16 @@ start_target() # [options]
 
 large_keys() { python3 "$BATS_TEST_DIRNAME/journal/large_keys.py" "$@"; }
 
+# check_needs_less_than MB ARGUMENTS...: limits the memory of `corral restore --check`.
+check_needs_less_than()
+{
+    local mb
+
+    mb=$(large_keys peak "$CORRAL_BIN/corral" restore --check "${@:2}")
+    echo "it needs $mb MB"
+    [ "$mb" -lt "$1" ]
+}
+
 # push KEY COUNT: appends so many jobs of 1000 bytes.
 push()
 {
@@ -171,7 +181,7 @@ push()
     seq 60000 | awk '{ printf "SET session:%d %01000d\n", $1, $1 }' | cli --pipe
     seq -f 'EXPIRE session:%g 999' 1 2 60000 | cli --pipe
     seq 60000 | awk '{ printf "RPUSH list:%d 1234567\n", $1 % 300 }' | cli --pipe
-    [ "$(large_keys peak "$CORRAL_BIN/corral" restore --check --batch=4mb "$JOURNAL")" -lt 30 ]
+    check_needs_less_than 17 --batch=4mb "$JOURNAL"
 }
 
 # bats test_tags=extended
@@ -202,6 +212,6 @@ push()
         cli DEL key
         large_keys repeat "$PORT" "$request"
         is OK cli SAVE
-        [ "$(large_keys peak "$CORRAL_BIN/corral" restore --check "$BACKUP")" -lt 45 ]
+        check_needs_less_than 36 "$BACKUP" # one copy needs about 30 MB, and two need over 48 MB
     done
 }

@@ -5,21 +5,25 @@
     compare PORT PORT                  fails unless clients see the same keys at both nodes
     disturb PORT HOW CORRAL FILE       restores a list `queue` of 1000 jobs, and disturbs this half way
     repeat PORT REQUEST                sends the request with 24 MB of random values in all
-    peak COMMAND...                    prints how many MB the command needs
+    peak COMMAND...                    prints how many MB the command needs for its data
     reads COMMAND...                   prints how many bytes the command reads"""
 import binascii
+import ctypes
 import os
+import re
 import select
 import signal
 import socket
 import subprocess
 import sys
+import time
 from pathlib import Path
 
 sys.path.insert(1, str(Path(__file__).resolve().parents[2]))
 from lib.client import Client, MemcachedClient  # noqa: E402
 
 FAR = 4102444800  # the year 2100
+PR_SET_THP_DISABLE = 41
 
 
 def make(port, memcache_port):
@@ -58,7 +62,7 @@ def look(ask, key):
     if kind == b"hash":
         fields = sorted(ask("HKEYS", key))
         times = ask("HEXPIRETIME", key, "FIELDS", len(fields), *fields)
-        value = fields, ask("HMGET", key, *fields), [round(time / 100) if time > 0 else time for time in times]
+        value = fields, ask("HMGET", key, *fields), [round(at / 100) if at > 0 else at for at in times]
     elif kind == b"set":
         value = sorted(ask("SMEMBERS", key))
     elif kind == b"stream":
@@ -137,9 +141,18 @@ def repeat(port, request):
 
 
 def peak(*command):
-    _, status, usage = os.wait4(subprocess.Popen(command, stdout=subprocess.DEVNULL).pid, 0)
-    assert status == 0
-    print(usage.ru_maxrss >> 10)
+    """Leaves out what depends on the machine: the pages of the program and its libraries, and the rounding to huge pages.
+
+    ru_maxrss includes both, and even the memory of this process."""
+    assert ctypes.CDLL(None).prctl(PR_SET_THP_DISABLE, *map(ctypes.c_ulong, (1, 0, 0, 0))) == 0
+    tool, peaks_kb = subprocess.Popen(command, stdout=subprocess.DEVNULL), []
+    while tool.poll() is None:
+        kb = dict(re.findall(r"(\w+):\s+(\d+) kB", Path(f"/proc/{tool.pid}/status").read_text()))
+        if kb:  # a process that is ending has no memory
+            peaks_kb.append(int(kb["VmHWM"]) - int(kb["RssFile"]) - int(kb["RssShmem"]))
+        time.sleep(0.001)
+    assert tool.returncode == 0
+    print(max(peaks_kb, default=0) >> 10)
 
 
 def bytes_read():
