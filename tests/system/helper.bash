@@ -129,6 +129,14 @@ take_ports()
         exec {PORTS_LOCK}>&-
     done
     FIRST_PORT=$((10240 + range * PORTS_EACH))
+    find_lingering_ports
+}
+
+# The connections of an earlier test linger for a minute. If a node finds one on any of its ports, it assumes that it
+# replaces another process, and refuses values that this one may have missed. So these ports do not count as free.
+find_lingering_ports()
+{
+    LINGERING=$(ss -Htan "sport >= :$FIRST_PORT and sport < :$((FIRST_PORT + PORTS_EACH))")
 }
 take_ports
 
@@ -171,7 +179,7 @@ are_free() # FIRST LAST
     local port
 
     for ((port = $1; port <= $2; port++)); do
-        [[ ${lingering:-} != *":$port "* ]] && ! : 2>/dev/null <>"/dev/tcp/127.0.0.1/$port" || return 1
+        [[ $LINGERING != *":$port "* ]] && ! : 2>/dev/null <>"/dev/tcp/127.0.0.1/$port" || return 1
     done
 }
 
@@ -193,10 +201,8 @@ go_inside()
 # to the file with the log, which is printed if the test fails.
 start_node()
 {
-    local tries lingering=
+    local tries
 
-    # A node with a rule would take the connections of an earlier test for those of its predecessor.
-    [[ $* != *--herd-protect* ]] || lingering=$(ss -Htan "sport >= :$FIRST_PORT and sport < :$((FIRST_PORT + PORTS_EACH))")
     for tries in 1 2 3; do
         choose_port PORT
         choose_port MC_PORT

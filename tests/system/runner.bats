@@ -71,3 +71,12 @@ has_ended() { [[ $(ps -o stat= -p "$1") != [^Z]* ]]; }
     eventually has_ended "$node"
     eventually has_ended "$stray"
 }
+
+@test "a later test gets no port on which a connection of a stopped node lingers" {
+    start_node
+    memcache quit # the node closes first, so the connection lingers on its side
+    stop_node
+    rm "$BATS_FILE_TMPDIR/ports.$FIRST_PORT"
+    find_lingering_ports
+    [[ " $(free_port) $(free_port) " != *" $MC_PORT "* ]]
+}
