@@ -38,15 +38,19 @@ static void show_memory(const struct totals *t)
     putchar('\n');
 }
 
-static void show_stats(const struct totals *t)
+static void show_stats(const struct totals *t, bool verbose)
 {
     show_memory(t);
     printf("keys      %.0f, %.0f of them with a time to live\n", t->keys, t->expiring);
     printf("hits      %.2f %% of %.0f look-ups\n", percent(t->hits, t->hits + t->misses),
            t->hits + t->misses);
-    printf("queries   %.0f avoided by stampede protection, %.0f let through\n", t->avoided, t->fetches);
+    if (verbose || t->avoided + t->fetches > 0)
+        printf("queries   %.0f avoided by stampede protection, %.0f let through\n", t->avoided, t->fetches);
     printf("gone      %.0f evicted, %.0f expired\n", t->evicted, t->expired);
-    printf("clients   %.0f of %.0f, %.0f turned away\n", t->clients, t->maxclients, t->rejected);
+    printf("clients   %.0f of %.0f", t->clients, t->maxclients);
+    if (verbose || t->rejected > 0)
+        printf(", %.0f turned away", t->rejected);
+    putchar('\n');
     printf("requests  %.0f a second now, %.0f in all, %.0f errors\n", t->rate, t->requests, t->errors);
 }
 
@@ -72,7 +76,7 @@ static void show_port(const char *protocol, const char *port, double tls_port)
         printf(" (TLS: %.0f)", tls_port);
 }
 
-static void show_node(const redisReply *info)
+static void show_node(const redisReply *info, bool verbose)
 {
     char version[VALUE_MAX], pid[VALUE_MAX], port[VALUE_MAX], memcache[VALUE_MAX], workers[VALUE_MAX];
 
@@ -83,7 +87,10 @@ static void show_node(const redisReply *info)
     field(info, "worker_threads", workers);
     printf("node      corral %s, pid %s, ", version[0] != '\0' ? version : "(not a corral node)", pid);
     show_uptime(info);
-    printf("\nports     ");
+    putchar('\n');
+    if (!verbose)
+        return;
+    printf("ports     ");
     show_port("redis", port, figure(info, "tls_port"));
     show_port(", memcached", memcache, figure(info, "memcache_tls_port"));
     printf("; %s workers\n", workers);
@@ -151,24 +158,28 @@ static void show_findings(const redisReply *info)
     show_advice("warning", info, "clients_advice");
 }
 
-static void show_share(const redisReply *info, const struct totals *own)
+static void show_share(const redisReply *info, const struct totals *own, bool verbose)
 {
+    bool is_draining = figure(info, "cluster_draining") > 0;
     char used[VALUE_MAX], most[VALUE_MAX];
 
+    if (!verbose && !is_draining)
+        return;
     human(own->memory, used);
     human(own->maxmemory, most);
     printf("share     %.1f %% of the slots, %.0f keys, %s of %s%s\n",
            percent(figure(info, "cluster_granules_held"), figure(info, "cluster_granules")), own->keys, used,
-           most, figure(info, "cluster_draining") > 0 ? ", draining" : "");
-    printf("served    %.0f requests for its own clients, and %.0f for clients of other nodes\n",
-           own->requests, figure(info, "cluster_forward_served"));
+           most, is_draining ? ", draining" : "");
+    if (verbose)
+        printf("served    %.0f requests for its own clients, and %.0f for clients of other nodes\n",
+               own->requests, figure(info, "cluster_forward_served"));
 }
 
-static void show_hints(const redisReply *info)
+static void show_hints(const redisReply *info, bool verbose)
 {
     double waiting = figure(info, "cluster_hints_waiting"), dropped = figure(info, "cluster_hints_dropped");
 
-    if (waiting + dropped + figure(info, "cluster_hints_stored") > 0)
+    if (waiting + dropped > 0 || (verbose && figure(info, "cluster_hints_stored") > 0))
         printf("hints     failed deletes: %.0f repeated, %.0f waiting, %.0f dropped%s\n",
                figure(info, "cluster_hints_delivered"), waiting, dropped,
                dropped > 0 ? ". Old values may stay until they expire" : "");
@@ -222,32 +233,43 @@ static void show_absent(const redisReply *info, const redisReply *names)
     }
 }
 
-static void show_voters(const redisReply *info)
+static void show_voters(const redisReply *info, bool verbose)
 {
-    double answering = figure(info, "cluster_seats_answering");
+    double voters = figure(info, "cluster_seats"), answering = figure(info, "cluster_seats_answering");
+    bool must_wait = voters_vouching(info) < answering && !health_is_down(info);
+    bool lacks_nodes = voters == 5 && figure(info, "cluster_members_alive") < 5;
 
-    printf("voters    %.0f of %.0f answer", answering, figure(info, "cluster_seats"));
-    if (voters_vouching(info) < answering && !health_is_down(info))
+    if (!verbose && answering == voters && !must_wait && !lacks_nodes)
+        return;
+    printf("voters    %.0f of %.0f answer", answering, voters);
+    if (must_wait)
         printf(", but not all of them know yet which keys this node serves. Wait before you stop a node");
     putchar('\n');
-    if (figure(info, "cluster_seats") == 5 && figure(info, "cluster_members_alive") < 5)
+    if (lacks_nodes)
         printf("          Five voters need five nodes. To run fewer, first name three cluster-seeds\n"
                "          on all five, and restart them one by one (with Helm: voters=3)\n");
 }
 
-static void show_consistency(const redisReply *info)
+static void show_promise(const redisReply *info, bool verbose)
 {
     char promised[VALUE_MAX], advice[VALUE_MAX];
 
     field(info, "cluster_consistency", promised);
     field(info, "cluster_advice", advice);
-    if (strcmp(promised, "strict") == 0)
+    if (strcmp(promised, "strict") != 0)
+        printf("promised  answers in a network partition, which may be outdated (consistency available)");
+    else if (verbose || advice[0] != '\0')
         printf("promised  no outdated reads in a network partition (consistency strict)");
     else
-        printf("promised  answers in a network partition, which may be outdated (consistency available)");
+        return;
     printf("%s%s\n", advice[0] != '\0' ? "; " : "", advice);
+}
+
+static void show_consistency(const redisReply *info, bool verbose)
+{
+    show_promise(info, verbose);
     if (figure(info, "cluster_seats") > 0)
-        show_voters(info);
+        show_voters(info, verbose);
     show_advice("disk", info, "cluster_disk_advice");
     show_advice("warning", info, "cluster_zone_advice");
     show_advice("advice", info, "cluster_seeds_advice");
@@ -267,7 +289,8 @@ static void show_policies(const redisReply *nodes)
     }
 }
 
-static void show_totals(const struct totals *all, const redisReply *info, const redisReply *nodes)
+static void show_totals(const struct totals *all, const redisReply *info, const redisReply *nodes,
+                        bool verbose)
 {
     double members = figure(info, "cluster_members_alive") + figure(info, "cluster_members_suspect");
     char name[VALUE_MAX], prefix[LOG_TEXT_MAX + 16];
@@ -276,7 +299,7 @@ static void show_totals(const struct totals *all, const redisReply *info, const 
         printf("\nTotals of the %u of %.0f nodes that have answered\n", all->nodes, members);
     else
         printf("\nTotals of %u nodes\n", all->nodes);
-    show_stats(all);
+    show_stats(all, verbose);
     db_totals_print(nodes);
     if (all->policies_differ)
         show_policies(nodes);
@@ -299,7 +322,7 @@ static void explain_missing_totals(const struct node *node, const redisReply *in
 
 /* `names` and `nodes` are NULL if the node has not answered these questions. */
 static void show_cluster(struct node *node, const redisReply *info, const redisReply *names,
-                         const redisReply *nodes)
+                         const redisReply *nodes, bool verbose)
 {
     struct totals own = totals_of_node(info), all = nodes != NULL ? totals_of_cluster(nodes) : own;
     bool has_totals = all.nodes > 1;
@@ -309,21 +332,21 @@ static void show_cluster(struct node *node, const redisReply *info, const redisR
     show_absent(info, names);
     show_advice("unserved", info, "cluster_unserved");
     slot_waits_print(stdout, nodes);
-    show_consistency(info);
+    show_consistency(info, verbose);
     replicas_show(node, info, nodes);
     if (has_totals)
-        show_totals(&all, info, nodes);
+        show_totals(&all, info, nodes, verbose);
     else if (figure(info, "cluster_members_alive") > 1)
         explain_missing_totals(node, info);
     if (nodes != NULL && nodes->elements > 0)
         (void)node_text_word(nodes->element[0]->str, "address", name);
     printf("\nThis node only (%s)\n", name[0] != ':' ? LOG_STRING(name) : node_label(node));
-    show_node(info);
-    show_share(info, &own);
-    show_hints(info);
+    show_node(info, verbose);
+    show_share(info, &own, verbose);
+    show_hints(info, verbose);
     if (has_totals)
         return;
-    show_stats(&own);
+    show_stats(&own, verbose);
     db_totals_print(nodes);
 }
 
@@ -357,18 +380,19 @@ static void ask_databases(struct node *node, struct status_replies *r)
         r->nodes = node_texts_ask(node);
 }
 
-static void show_text(struct node *node, struct status_replies *r)
+/* Without `verbose`, lines that call for no action are left out, so that the others stand out. */
+static void show_text(struct node *node, struct status_replies *r, bool verbose)
 {
     open_link(node);
     r->info = ask_info(node);
     ask_cluster(node, r);
     if (figure(r->info, "cluster_members_alive") > 0) {
-        show_cluster(node, r->info, r->names, r->nodes);
+        show_cluster(node, r->info, r->names, r->nodes, verbose);
     } else {
         struct totals own = totals_of_node(r->info);
 
-        show_node(r->info);
-        show_stats(&own);
+        show_node(r->info, verbose);
+        show_stats(&own, verbose);
         ask_databases(node, r);
         db_totals_print(r->nodes);
     }
@@ -425,7 +449,7 @@ int do_status(struct node *node, const struct args *args)
     if (args->status_check.is_set || args->status_json.is_set) {
         code = show_verdict(node, &replies, args);
     } else {
-        show_text(node, &replies);
+        show_text(node, &replies, args->status_verbose.is_set);
         code = plain_exit_code(&replies);
     }
     freeReplyObject(replies.nodes);

@@ -399,7 +399,7 @@ promises()
     for request in "SET k v" "MSET k v l w" "RENAME k l" "DEL k"; do
         at 0 $request | grep '^CLUSTERDOWN too few voters answer'
     done
-    says_hints() { corral status | grep -x "hints     failed deletes: $1, 0 dropped"; }
+    says_hints() { corral status "${@:2}" | grep -x "hints     failed deletes: $1, 0 dropped"; }
     eventually says_hints '0 repeated, 2 waiting' # for k and l, because a failed write outdates the old value, too
     run corral ring k
     [ "$status" = 1 ]
@@ -408,7 +408,7 @@ promises()
     start_member 1 --cluster-lease-ms $((500 * SLOW))
     eventually together 2 0 1
     use 0
-    eventually says_hints '2 repeated, 0 waiting'
+    eventually says_hints '2 repeated, 0 waiting' --verbose
 }
 
 @test "if a node does not hear a voter that runs, the advice names the possible reasons" {

@@ -8,7 +8,7 @@ setup()
 }
 teardown() { stop_all; }
 
-status_has() { corral status | grep -E -- "$1"; }
+status_has() { corral status "${@:2}" | grep -E -- "$1"; }
 # json_has EXPRESSION [OPTION...]: s is the output of corral status --json.
 json_has() { corral status --json "${@:2}" | python3 -c "import json, sys; s = json.load(sys.stdin); assert $1, s"; }
 herd() { "$CORRAL_BIN/corral-load" herd --port "$PORT" --clients 10 --keys 1 --reads 1 --key-prefix page:; }
@@ -35,8 +35,19 @@ start_with_sessions()
         eventually status_has '^keys +300, 0 of them'
         eventually status_has '^memory .* of 3.0 GiB .* policy allkeys-adaptive$'
         eventually status_has "^This node only \(127.0.0.1:$PORT\)$"
-        eventually status_has "^share .* of the slots, $(info db0 | sed 's/keys=\([0-9]*\),.*/\1/') keys"
+        eventually status_has "^share .* of the slots, $(info db0 | sed 's/keys=\([0-9]*\),.*/\1/') keys" --verbose
     done
+}
+
+@test "a healthy corral status leaves out the lines that need no action, unless --verbose is set" {
+    titles() { corral status "$@" | cut -d' ' -f1 | xargs; }
+
+    start_cluster 3
+    eventually is 'cluster Totals memory keys hits gone clients requests This node' titles
+    eventually is 'cluster promised voters Totals memory keys hits queries gone clients requests This node ports share served' \
+        titles --verbose
+    kill -KILL "${PIDS[2]}"
+    eventually status_has '^voters +2 of 3 answer'
 }
 
 @test "corral status counts the avoided queries of a single node" {

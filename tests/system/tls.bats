@@ -62,7 +62,7 @@ shows() { [ "$(shown)" = "$1" ]; }
     # The other ports accept TLS as well, so that a cluster needs only one port for all clients.
     is x redis-cli -h 127.0.0.1 -p "$PORT" --tls --cacert "$DIR/node.pem" GET k
     is 5 info tls_handshakes
-    corral status | grep -q "^ports     redis $PORT (TLS: $TLS_PORT), memcached $MC_PORT (TLS: $MC_TLS_PORT); "
+    corral status --verbose | grep -q "^ports     redis $PORT (TLS: $TLS_PORT), memcached $MC_PORT (TLS: $MC_TLS_PORT); "
 }
 
 @test "tls-port accepts only TLS, and the log names other attempts" {

@@ -252,7 +252,7 @@ END
 @test "corral top fits into 80 columns, counts forwarded requests, and ends with q" {
     start_cluster 2
     python3 "$BATS_TEST_DIRNAME/web/top.py" "$CORRAL_BIN/corral" "${PORTS[@]}"
-    "$CORRAL_BIN/corral" -p "${PORTS[1]}" status | grep '^served .* and [1-9][0-9]* for clients of other nodes$'
+    "$CORRAL_BIN/corral" -p "${PORTS[1]}" status --verbose | grep '^served .* and [1-9][0-9]* for clients of other nodes$'
 }
 
 @test "a node without a majority of the voters stays ready, because misses are better than no connection" {
