@@ -7,7 +7,7 @@ setup()
     load helper
     cd "$CORRAL_ROOT" || return 1
     # the manual, and the pages beside the code that have its details
-    PAGES=(*.md docs/*.md server/*/*.md server/*/*/*.md cluster/OPERATING.md bench/sim/*.md tests/clients/README.md)
+    PAGES=(*.md docs/*.md server/*/*.md server/*/*/*.md cluster/OPERATING.md bench/sim/*.md)
 }
 teardown() { stop_all; }
 
@@ -216,7 +216,7 @@ plays()
 @test "the commands of server/command/README.md do what it says" { plays server/command/README.md; }
 @test "the commands of server/journal/README.md do what it says" { plays server/journal/README.md; }
 @test "the commands of server/metrics/README.md do what it says" { plays server/metrics/README.md; }
-@test "the commands of tests/clients/README.md do what it says" { plays tests/clients/README.md; }
+@test "the commands of docs/FRAMEWORKS.md do what it says" { plays docs/FRAMEWORKS.md; }
 
 @test "all links between pages work" {
     # There are hundreds of links, so a single awk reads all pages. It checks the headings, and bash then checks the files.

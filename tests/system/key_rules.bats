@@ -107,6 +107,6 @@ line_of() # I EVENT
 @test "no example puts a cache into the database that the manual keeps" {
     cd "$CORRAL_ROOT"
     kept=$(sed -n "s/.*CONFIG SET keep 'db:\([0-9]*\) .*/\1/p" docs/DURABILITY.md)
-    run -0 grep -E '("default"|cache_store|Keyv).*redis://' docs/*.md docs/adapters/*.md docs/adapters/*/*.md tests/clients/README.md
+    run -0 grep -E '("default"|cache_store|Keyv).*redis://' docs/*.md docs/adapters/*.md docs/adapters/*/*.md
     not grep -E "redis://[^ ]*/$kept" <<<"$output"
 }
