@@ -11,6 +11,7 @@
 #include "server/command/admission/admission.h"
 #include "server/command/arguments.h"
 #include "server/command/fills/fills.h"
+#include "server/command/fills/nitro.h"
 #include "server/command/run.h"
 #include "server/command/handlers.h"
 #include "server/command/string/value_options.h"
@@ -140,7 +141,8 @@ void cmd_set(struct exec *x, struct request *rq)
     instant expires = {0};
 
     if (rq->argc == 3) {
-        reply_stored(x, set_value(x, &key, rq->argv[2], expires));
+        reply_stored(x, nitro_delete(x, &key, rq->argv[2]) ? STORE_OK
+                                                           : set_value(x, &key, rq->argv[2], expires));
         return;
     }
     if (!read_set_options(x, rq, 3, &options) || !read_ttl_moment(x, "set", options.ttl, &expires))
