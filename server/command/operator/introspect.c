@@ -1,4 +1,6 @@
 /* introspect.c - COMMAND: describes all commands, in the same format as redis. */
+#include <stdlib.h>
+
 #include "server/base/check.h"
 #include "server/base/glob.h"
 #include "server/command/handlers.h"
@@ -30,7 +32,7 @@ static void reply_description(struct exec *x, const struct command_description *
     reply_key_specs(x, d->keys);
 }
 
-static void reply_command(struct exec *x, const struct command *c)
+static void write_details(struct exec *x, const struct command *c)
 {
     const struct command_family *family = c->family;
     struct command_description d;
@@ -70,7 +72,7 @@ static void reply_doc(struct exec *x, const struct command_description *d, size_
         reply_arguments(x, syntax);
 }
 
-static void reply_docs(struct exec *x, const struct command *c)
+static void write_docs(struct exec *x, const struct command *c)
 {
     const struct command_family *family = c->family;
     struct command_description d;
@@ -89,24 +91,58 @@ static void reply_docs(struct exec *x, const struct command *c)
     }
 }
 
+/* ---- the replies never change, and some clients ask for all of them on each new connection ---- */
+
+enum reply_kind { DETAILS, DOCS, REPLY_KINDS };
+enum { COMMANDS_MAX = 512 };
+
+/* For RESP2 and RESP3. Each one is set once, and never freed. */
+static const struct written {
+    size_t len;
+    uint8_t bytes[];
+} * _Atomic written[REPLY_KINDS][2][COMMANDS_MAX];
+
+static void remember(const struct written *_Atomic *place, struct slice reply)
+{
+    struct written *copy = malloc(sizeof *copy + reply.len);
+
+    if (copy == NULL)
+        return;
+    copy->len = reply.len;
+    memcpy(copy->bytes, reply.data, reply.len);
+    if (!atomic_compare_exchange_strong(place, &(const struct written *){NULL}, copy))
+        free(copy);
+}
+
+static void reply_about(struct exec *x, const struct command *c, enum reply_kind kind)
+{
+    CHECK(command_count() <= COMMANDS_MAX);
+    const struct written *_Atomic *place = &written[kind][x->session->resp == 3][command_number(c)];
+    const struct written *known = *place;
+    size_t mark = out_mark(x->out);
+
+    if (known != NULL) {
+        reply_raw(x, known->bytes, known->len);
+        return;
+    }
+    (kind == DETAILS ? write_details : write_docs)(x, c);
+    if (!x->out->failed)
+        remember(place, (struct slice){x->out->data + mark, x->out->len - mark});
+}
+
 /* ---- all commands ---- */
 
 static void reply_all(struct exec *x)
 {
     reply_array(x, command_count());
     for (size_t i = 0; i < command_count(); i++)
-        reply_command(x, command_at(i));
+        reply_about(x, command_at(i), DETAILS);
 }
 
 static void command_count_all(struct exec *x, struct request *rq)
 {
     (void)rq;
     reply_integer(x, (int64_t)command_count());
-}
-
-static bool is_subcommand(struct slice name)
-{
-    return name.len > 0 && memchr(name.data, '|', name.len) != NULL;
 }
 
 static void command_info(struct exec *x, struct request *rq)
@@ -119,13 +155,15 @@ static void command_info(struct exec *x, struct request *rq)
     }
     reply_array(x, rq->argc - 2);
     for (uint32_t i = 2; i < rq->argc; i++) {
-        if (!describe_named(rq->argv[i], &d)) {
-            reply_null(x);
-        } else if (is_subcommand(rq->argv[i])) {
+        const struct command *c = command_find(rq->argv[i]);
+
+        if (c != NULL) {
+            reply_about(x, c, DETAILS);
+        } else if (describe_named(rq->argv[i], &d)) { /* a subcommand */
             reply_description(x, &d);
             reply_array(x, 0);
         } else {
-            reply_command(x, command_find(rq->argv[i]));
+            reply_null(x);
         }
     }
 }
@@ -138,19 +176,19 @@ static void command_docs(struct exec *x, struct request *rq)
     if (rq->argc == 2) {
         reply_map(x, command_count());
         for (size_t i = 0; i < command_count(); i++)
-            reply_docs(x, command_at(i));
+            reply_about(x, command_at(i), DOCS);
         return;
     }
     for (uint32_t i = 2; i < rq->argc; i++)
         found += describe_named(rq->argv[i], &d);
     reply_map(x, found);
     for (uint32_t i = 2; i < rq->argc; i++) {
-        if (!describe_named(rq->argv[i], &d))
-            continue;
-        if (is_subcommand(rq->argv[i]))
+        const struct command *c = command_find(rq->argv[i]);
+
+        if (c != NULL)
+            reply_about(x, c, DOCS);
+        else if (describe_named(rq->argv[i], &d))
             reply_doc(x, &d, 0);
-        else
-            reply_docs(x, command_find(rq->argv[i]));
     }
 }
 
