@@ -9,6 +9,7 @@
 
 #include "server/base/check.h"
 #include "server/base/nearest.h"
+#include "server/options/option_names.h"
 #include "server/options/options_table.h"
 
 #define START        0U
@@ -86,13 +87,11 @@ void option_say(struct option_error *err, const char *fmt, ...)
 
 const struct option_row *option_row_find(const char *name)
 {
-    int first = tolower((unsigned char)name[0]);
+    size_t i = option_number(slice_of(name));
 
-    for (size_t i = 0; i < OPTION_ROWS; i++) {
-        if (option_rows[i].name[0] == first && strcasecmp(option_rows[i].name, name) == 0)
-            return option_rows[i].kind == KIND_SAME ? option_row_find(option_rows[i].value) : &option_rows[i];
-    }
-    return NULL;
+    if (i == OPTION_NAMES)
+        return NULL;
+    return option_rows[i].kind == KIND_SAME ? option_row_find(option_rows[i].value) : &option_rows[i];
 }
 
 /* Returns the option that the user probably means, or NULL. */
@@ -271,12 +270,7 @@ const char *options_name(size_t i)
 
 bool options_is_shadowed(size_t i)
 {
-    const struct option_row *first = option_rows;
-
-    CHECK(i < OPTION_ROWS);
-    while (strcasecmp(first->name, option_rows[i].name) != 0)
-        first++;
-    return first != &option_rows[i];
+    return option_number(slice_of(options_name(i))) != i;
 }
 
 bool options_is_live(size_t i)

@@ -17,6 +17,7 @@
 #include "server/command/users/user_files.h"
 #include "server/net/certificates.h"
 #include "server/net/overload.h"
+#include "server/options/option_names.h"
 #include "server/options/options_warnings.h"
 #include "server/options/options_rewrite.h"
 #include "server/push/slow_job.h"
@@ -24,27 +25,24 @@
 
 /* ---- GET ---- */
 
-/* Returns the name of the option in the reply: the word of the client, or the full name if a pattern matches.
- * Returns an empty slice if the client has not asked for this option. */
-static struct slice asked_as(const struct request *rq, size_t option)
+/* Notes the name that each option has in the reply: the word of the client, or the full name if a pattern
+ * matches. The first word that asks for an option decides. */
+static void find_asked(const struct request *rq, struct slice names[OPTION_NAMES])
 {
-    const char *name = options_name(option);
+    for (uint32_t i = rq->argc - 1; i >= 2; i--) {
+        size_t exact = option_number(rq->argv[i]);
 
-    for (uint32_t i = 2; i < rq->argc; i++) {
-        uint8_t first = rq->argv[i].len > 0 ? rq->argv[i].data[0] | 0x20 : 0;
-
-        if (first >= 'a' && first <= 'z' &&
-            first != (name[0] | 0x20)) /* this rules out most options quickly */
+        if (exact < OPTION_NAMES) {
+            names[exact] = rq->argv[i];
             continue;
-        bool exact = slice_is(rq->argv[i], name);
+        }
+        for (size_t k = 0; k < OPTION_NAMES; k++) {
+            struct slice name = slice_of(options_name(k));
 
-        if (!exact && !glob_matches_nocase(rq->argv[i], slice_of(name)))
-            continue;
-        if (options_is_shadowed(option))
-            break;
-        return exact ? rq->argv[i] : slice_of(name);
+            if (glob_matches_nocase(rq->argv[i], name) && !options_is_shadowed(k))
+                names[k] = name;
+        }
     }
-    return (struct slice){0};
 }
 
 /* Writes the value that is in effect. Scripts join dir and dbfilename to find a backup. */
@@ -62,15 +60,16 @@ static void get_value(const struct exec *x, const char *name, char value[PATH_MA
 static void config_get(struct exec *x, struct request *rq)
 {
     char value[PATH_MAX];
+    struct slice names[OPTION_NAMES] = {};
     size_t mark = reply_array_open(x), pairs = 0;
-    LOCKED(&x->server->options_lock);
-    for (size_t i = 0; i < options_count_all(); i++) {
-        struct slice name = asked_as(rq, i);
 
-        if (name.len == 0)
+    find_asked(rq, names);
+    LOCKED(&x->server->options_lock);
+    for (size_t i = 0; i < OPTION_NAMES; i++) {
+        if (names[i].len == 0)
             continue;
         get_value(x, options_name(i), value);
-        reply_bulk(x, name);
+        reply_bulk(x, names[i]);
         reply_text(x, value);
         pairs++;
     }
@@ -105,16 +104,6 @@ static bool copy_word(char *to, size_t room, struct slice word)
     return true;
 }
 
-/* Returns the number of the option, or options_count_all() if there is no such option. */
-static size_t place_of(struct slice word)
-{
-    size_t i = 0;
-
-    while (i < options_count_all() && !slice_is(word, options_name(i)))
-        i++;
-    return i;
-}
-
 static void refuse_change(struct exec *x, struct slice name, const char *why)
 {
     reply_error(x, "ERR CONFIG SET failed (possibly related to argument '%.*s') - %s", EXEC_QUOTED(name),
@@ -127,9 +116,9 @@ static bool read_changes(struct exec *x, const struct request *rq, struct change
 {
     for (size_t i = 0; i < n; i++) {
         struct slice name = rq->argv[2 + 2 * i], value = rq->argv[3 + 2 * i];
-        size_t place = place_of(name);
+        size_t place = option_number(name);
 
-        if (place == options_count_all())
+        if (place == OPTION_NAMES)
             return reply_error(x, "ERR Unknown option or number of arguments for CONFIG SET - '%.*s'",
                                EXEC_QUOTED(name));
         changes[i].place = place;
