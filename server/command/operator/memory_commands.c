@@ -74,13 +74,12 @@ static double share(uint64_t part, uint64_t whole)
 static void memory_stats(struct exec *x, struct request *rq)
 {
     struct server *server = x->server;
-    uint64_t used = server_used_memory(server), rss = server_rss(), dataset, peak;
+    uint64_t rss = server_rss(), used = rss != 0 ? rss : server_used_memory(server), dataset, peak;
     struct store_stats s;
-    struct memory_heap heap;
+    struct memory_heap heap = memory_heap_measured();
 
     (void)rq;
     store_stats(x->store, &s);
-    memory_heap(&heap);
     peak = atomic_load_explicit(&server->memory_peak, memory_order_relaxed);
     peak = peak > used ? peak : used;
     dataset = s.value_bytes < used ? s.value_bytes : used;
