@@ -146,7 +146,8 @@ static uint8_t last_byte(const uint8_t *prefix, size_t len)
     return len > 0 ? racy_load8(prefix + len - 1) : 0;
 }
 
-static struct fate look_once(const struct groups *g, const struct grouped *item, uint64_t since)
+[[gnu::always_inline]] static inline struct fate look_once(const struct groups *g, const struct grouped *item,
+                                                           uint64_t since)
 {
     const struct drop_length *l = g->table.lengths, *end = l + LOAD(g->table.lengths_len);
     struct fate fate = {.since = since, .stale_until_ms = INT64_MAX};

@@ -49,8 +49,10 @@ bool known_find(const struct exec *x, const struct key *key, struct known *k)
     if ((k->rule == NULL && rules != NULL && !rules->automatic) ||
         store_keeps_by_name(x->store, key->db, name))
         return false;
-    k->prefix = herd_prefix(x, name);
-    k->fill_profile = fill_profiles_of(x->server->herd->fill_profiles, k->prefix, x->steady);
+    struct prefix prefix = herd_prefix(x, name);
+
+    k->prefix = prefix;
+    k->fill_profile = fill_profiles_of(x->server->herd->fill_profiles, prefix, x->steady);
     if (k->rule != NULL && k->rule->lock != RULE_LOCK_AUTO)
         k->fill_profile.lock = k->rule->lock == RULE_LOCK_OWN ? OWN_LOCK_NAMED : OWN_LOCK_NONE;
     k->fill_profile.pooled |= k->rule != NULL && k->rule->has_pool;

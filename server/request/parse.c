@@ -7,6 +7,7 @@
 #include "server/command/memcache/memcache.h"
 #include "server/nodes/control/routes.h"
 #include "server/sentinel/sentinel.h"
+#include "server/store/key_copy.h"
 
 enum {
     WORDS_FIRST = 1024,
@@ -258,7 +259,7 @@ static inline __attribute__((always_inline)) void find(struct worker *w, const s
         e->key = (struct key){0};
         return;
     }
-    e->key = store_key_in(w->exec.store, db, e->request.argv[first]);
+    key_copy(&e->key, store_key_in(w->exec.store, db, e->request.argv[first]));
     if (ahead)
         store_prefetch_bucket(w->exec.store, e->key.hash);
 }

@@ -6,14 +6,14 @@
 #include "server/store/edit_inside.h"
 #include "server/store/eviction/policy_change.h"
 #include "server/store/eviction/sampling.h"
+#include "server/store/key_copy.h"
 #include "server/store/packing/packing.h"
 
-struct found __attribute__((noinline)) edit_find_again(struct store_edit *e)
+void __attribute__((noinline)) edit_find_again(struct store_edit *e)
 {
     struct found f = shard_find(e->shard, &e->key);
 
     remember_place(e, f.place.id, f.ref);
-    return f;
 }
 
 /* Updates the edit for an item with a grace or a lease. The item is either valid, or in its grace, or
@@ -174,7 +174,7 @@ void store_edit_begin(struct store *store, struct store_local *local, const stru
     e->store = store;
     e->local = local;
     e->shard = s;
-    e->key = *key;
+    key_copy(&e->key, *key);
     e->now = now;
     e->expired = false;
     e->lapsed = e->announced = false;

@@ -4,7 +4,8 @@
 
 #include "server/store/store_inside.h"
 
-struct found edit_find_again(struct store_edit *e);
+/* Updates the place that the edit remembers. */
+void edit_find_again(struct store_edit *e);
 /* Updates the public fields of the edit, so that they describe `f`. */
 void edit_show(struct store_edit *e, const struct found *f);
 /* These two only store and drop. They inform no observer, call no shaper, and do not limit the number of
@@ -39,13 +40,14 @@ static inline void remember_place(struct store_edit *e, slot_id slot, item_ref r
 }
 
 /* Returns the item that is being edited. It is looked up again only if an item of the shard has moved or
- * was removed since the last time. */
+ * was removed since the last time. The result is built in one place, so that it stays in registers. Copying
+ * it through memory took half of the time of a write. */
 static inline __attribute__((always_inline)) struct found find_for(struct store_edit *e)
 {
     struct shard *s = e->shard;
 
     if (__builtin_expect(e->seen_changes != s->changes, 0))
-        return edit_find_again(e);
+        edit_find_again(e);
     uint64_t shape = atomic_load_explicit(&s->index.shape, memory_order_relaxed);
     struct found f = {
         .hash = e->key.hash, .place = {home_bucket(s, shape, e->key.hash), e->slot}, .ref = e->ref};

@@ -139,7 +139,7 @@ static inline uint32_t word0_meta_at(uint32_t word0)
 
 /* Reads the parts of an item. If the caller holds the shard's lock, the result is correct. Otherwise it
  * may be wrong, but `size` still says how many bytes belong to the item according to this result. */
-static inline void item_read(const uint8_t *item, struct item_shape *s)
+[[gnu::always_inline]] static inline void item_read(const uint8_t *item, struct item_shape *s)
 {
     uint32_t at, flags;
 
