@@ -72,6 +72,8 @@ static bool matches(struct slice pattern, struct slice text, bool nocase)
         if (p < pattern.len && pattern.data[p] == '*') {
             star = true;
             star_p = ++p;
+            if (p == pattern.len)
+                return true;
             star_t = t;
             continue;
         }
@@ -79,9 +81,8 @@ static bool matches(struct slice pattern, struct slice text, bool nocase)
             t++;
             continue;
         }
-        /* there is no star that could take more, or the last star matches all of the rest */
-        if (!star || star_p == pattern.len)
-            return star;
+        if (!star)
+            return false;
         p = star_p;
         t = ++star_t;
     }
