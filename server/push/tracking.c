@@ -461,9 +461,12 @@ static void forget_all(struct tracking *t, uint64_t freed)
 
 static void on_flush(struct server *server, struct exec *by, int db)
 {
+    struct tracking *t = server->tracking;
+
     (void)by;
     (void)db;
-    forget_all(server->tracking, FREED_AT_ONCE);
+    if (COUNT(keys) > 0)
+        forget_all(t, FREED_AT_ONCE);
     post_everybody(server, WORKER_MSG_ALL_INVALID);
 }
 

@@ -28,6 +28,16 @@ static void end(struct shard *s, struct flush *f)
     atomic_fetch_sub_explicit(&s->hides, 1, memory_order_relaxed);
 }
 
+/* Then it takes less time to drop the items than to get pages for the bits. */
+static bool is_in_few_buckets(const struct shard *s, uint8_t db)
+{
+    enum { FEW = 16 };
+
+    return s->maps != NULL && s->maps->of[db].bits != NULL && s->maps->of[db].set <= FEW;
+}
+
+static uint32_t go_on(struct shard *s, uint8_t db, uint32_t items);
+
 void flushed_begin(struct shard *s, uint8_t db)
 {
     struct flush *f = &s->flushes[db];
@@ -39,12 +49,11 @@ void flushed_begin(struct shard *s, uint8_t db)
     if (f->left.items == 0)
         return;
     f->position = 0;
-    f->later = pages_reserve(index_bitmap_bytes(&s->index));
+    f->later = is_in_few_buckets(s, db) ? NULL : pages_reserve(index_bitmap_bytes(&s->index));
     atomic_store_explicit(&f->under_way, true, memory_order_relaxed);
     atomic_fetch_add_explicit(&s->hides, 1, memory_order_relaxed);
-    while (f->later == NULL &&
-           f->left.items != 0) /* if there are no addresses for the bits, drop all items now */
-        flushed_step(s, UINT32_MAX);
+    while (f->later == NULL && f->left.items != 0) /* without the bits, all items have to go now */
+        (void)go_on(s, db, UINT32_MAX);
 }
 
 void flushed_forget(struct shard *s)
