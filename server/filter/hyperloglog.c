@@ -261,13 +261,27 @@ enum hll_change hll_raise(uint8_t *value, size_t *len, uint32_t index, uint8_t l
     return value[4] == SPARSE ? raise_sparse(value, len, index, least) : raise_dense(value, index, least);
 }
 
+/* The bytes of a sparse value depend on the order of its changes, so they are made one by one, as in Redis.
+ * Each one searches the value, so registers that are high enough are left out. */
+static void raise_one_by_one(uint8_t *value, size_t *len, const uint8_t registers[HLL_REGISTERS])
+{
+    enum { AT_ONCE = 64 };
+    uint8_t before[HLL_REGISTERS] = {};
+
+    (void)hll_merge(before, (struct slice){value, *len});
+    for (uint32_t from = 0; from < HLL_REGISTERS && value[4] == SPARSE; from += AT_ONCE) {
+        if (memcmp(registers + from, before + from, AT_ONCE) == 0)
+            continue;
+        for (uint32_t i = from; i < from + AT_ONCE; i++)
+            if (registers[i] > before[i])
+                (void)hll_raise(value, len, i, registers[i]);
+    }
+}
+
 void hll_raise_all(uint8_t *value, size_t *len, uint8_t registers[HLL_REGISTERS])
 {
-    /* The bytes of a sparse value depend on the order of its changes, so they are made one by one, as in
-     * Redis. */
-    for (uint32_t i = 0; i < HLL_REGISTERS && value[4] == SPARSE; i++)
-        if (registers[i] > 0)
-            (void)hll_raise(value, len, i, registers[i]);
+    if (value[4] == SPARSE)
+        raise_one_by_one(value, len, registers);
     if (value[4] != SPARSE) {
         dense_merge(registers, value + HLL_HEAD);
         dense_pack(value + HLL_HEAD, registers);
@@ -345,12 +359,19 @@ static uint64_t tally_estimate(struct tally *t)
 uint64_t hll_estimate(const uint8_t registers[HLL_REGISTERS])
 {
     struct tally t = {0};
-    uint32_t four;
+    uint32_t zeros = 0;
+    uint64_t eight;
 
-    for (uint32_t i = 0; i < HLL_REGISTERS; i += sizeof four) {
-        memcpy(&four, registers + i, sizeof four);
-        tally_four(&t, four, 8);
+    for (uint32_t i = 0; i < HLL_REGISTERS; i += sizeof eight) {
+        memcpy(&eight, registers + i, sizeof eight);
+        if (eight == 0) {
+            zeros += sizeof eight;
+            continue;
+        }
+        tally_four(&t, eight, 8);
+        tally_four(&t, eight >> 32, 8);
     }
+    t.counts[0][0] += zeros;
     return tally_estimate(&t);
 }
 
