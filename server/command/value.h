@@ -27,7 +27,6 @@ enum value_found value_visit(struct exec *x, const struct key *key, value_visito
 struct held_value {
     struct slice value; /* empty if the key has no value */
     struct blob *blob;
-    uint8_t *copy;
 };
 /* Finds the value of a key and keeps it. Counts a hit or a miss. */
 enum value_found value_hold(struct exec *x, const struct key *key, struct held_value *held);
