@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/param.h>
 
 #include "server/net/memory.h"
 #include "server/net/overload.h"
@@ -96,6 +97,19 @@ static size_t room_for(size_t len, size_t wanted)
     return wanted <= most ? wanted + TAIL_BYTES : most;
 }
 
+/* The blob gets far more room than it needs now, so that it seldom moves. But as long as possible, it stays
+ * below the size from which jemalloc returns freed pages at once, because new pages take longer than all the
+ * rest of the request. */
+static struct blob *grow_for_more_words(struct blob *blob)
+{
+    enum { REUSED_MAX = (7 << 20) - sizeof *blob };
+    size_t capacity = 2 * blob->capacity, room = ROOM_AHEAD * blob->capacity;
+
+    if (blob->capacity < REUSED_MAX)
+        return blob_grow(blob, MIN(capacity, REUSED_MAX), MIN(room, REUSED_MAX));
+    return blob_grow(blob, capacity, room);
+}
+
 /* The request continues in the blob in which it began. */
 static bool keep_in_place(struct conn *c, size_t len, size_t wanted)
 {
@@ -110,7 +124,7 @@ static bool keep_in_place(struct conn *c, size_t len, size_t wanted)
     bool was_cut = capacity % EAGER_BYTES == 0;
     bool is_one_word = wanted > len + 1 && (was_cut || wanted > 2 * capacity);
     struct blob *grown = is_one_word ? blob_grow(c->big, room_for(len, wanted), wanted + TAIL_BYTES)
-                                     : blob_grow(c->big, 2 * capacity, ROOM_AHEAD * capacity);
+                                     : grow_for_more_words(c->big);
     if (grown == NULL)
         return false;
     c->big = grown;
