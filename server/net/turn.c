@@ -106,14 +106,21 @@ static unsigned events_needed(const struct conn *c)
     return events;
 }
 
-/* While a request waits for another node, most clients send nothing. So it is not worth a system call to stop
- * listening for this short time. If a client does send something, turn_ready() stops listening then. */
+/* While a request waits, most clients send nothing. So it is not worth a system call to stop listening. If a
+ * client does send something, turn_ready() stops listening then. And a client that has waited will probably
+ * wait again, so LOOP_HANGUP stays. While the worker reads, it only comes together with LOOP_READ. */
 static void listen_as_needed(struct conn *c)
 {
     if (c->is_request ||
         ((is_soon_back(c) || awaits_parts(c)) && c->listens_to == LOOP_READ && out_pending(&c->pending) == 0))
         return;
-    turn_listen(c, events_needed(c));
+    unsigned events = events_needed(c);
+
+    if (events == LOOP_HANGUP && !c->paused)
+        events |= c->listens_to & LOOP_READ;
+    else if (events == LOOP_READ && may_read(c))
+        events |= c->listens_to & LOOP_HANGUP;
+    turn_listen(c, events);
 }
 
 /* While the worker does not read from a client, it checks the client regularly: see backlog.h. */

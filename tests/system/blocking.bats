@@ -152,6 +152,23 @@ wait_at_third_node()
     exec 7>&-
 }
 
+@test "a client that leaves in its second wait gets no element, even if one comes in the same turn" {
+    start_node --threads 1
+    exec 7<>"/dev/tcp/127.0.0.1/$PORT" 8<>"/dev/tcp/127.0.0.1/$PORT"
+    printf 'BLPOP jobs 0.01\r\n' >&7
+    is $'*-1\r' head -n 1 <&7
+    printf 'BLPOP jobs 0\r\n' >&7
+    eventually is 1 info blocked_clients
+    kill -STOP "$PID"
+    eventually grep -q '^State:.T' "/proc/$PID/status"
+    exec 7>&-
+    printf 'RPUSH jobs one\r\n' >&8
+    kill -CONT "$PID"
+    is $':1\r' head -n 1 <&8
+    is 1 cli LLEN jobs
+    exec 8>&-
+}
+
 # The reader of a consumer group learns that the stream is gone, like after DEL. stories.txt plays this for PEXPIRE.
 @test "XREADGROUP ends with an error if the stream is evicted, or dropped with its group of keys" {
     local reader
