@@ -17,7 +17,8 @@ static void skip_head(struct record_in *in)
 
 static void split_key(struct record_in *in, struct record *record)
 {
-    skip_numbers(in, 1);
+    uint64_t db = record_number(in);
+
     record->has_key = true;
     record->name = record_text(in);
     if (record->kind == RECORD_PUT || record->kind == RECORD_HEAD)
@@ -26,6 +27,8 @@ static void split_key(struct record_in *in, struct record *record)
         uint64_t kind = record_number(in), count = record_number(in);
 
         record->may_be_piece = record->kind == RECORD_STEPS && kind != 0 && count == 0;
+        record->is_valid_string = record->kind == RECORD_PUT && kind == ITEM_LIVE && count <= UINT32_MAX &&
+                                  db < STORE_DATABASES_MAX && record->name.len <= STORE_KEY_MAX;
         (void)record_text(in);
     }
 }

@@ -8,10 +8,11 @@
 
 struct record {
     enum record_kind kind;
-    struct slice bytes; /* the whole record */
-    bool has_key;       /* it concerns a single key */
-    struct slice name;  /* of that key */
-    bool may_be_piece;  /* steps of a collection without its count, as in core/collection_pieces.h */
+    struct slice bytes;   /* the whole record */
+    bool has_key;         /* it concerns a single key */
+    struct slice name;    /* of that key */
+    bool is_valid_string; /* it stores a string, and applying it would find no damage */
+    bool may_be_piece;    /* steps of a collection without its count, as in core/collection_pieces.h */
 };
 
 /* Removes the first record from `frame`. REPLAY_OK only means that its end was found. */

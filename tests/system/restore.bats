@@ -203,6 +203,17 @@ push()
 }
 
 # bats test_tags=extended
+@test "a backup is read five times, including its checks" {
+    [ -r /proc/self/io ] || skip "the kernel does not count what a process reads"
+    start_source --pack no
+    large_keys repeat "$PORT" 'SET key:%d'
+    is OK cli SAVE
+    start_target
+    [ "$(large_keys reads "$CORRAL_BIN/corral" -p "$PORT" restore "$BACKUP")" -lt $((6 * $(stat -c %s "$BACKUP"))) ]
+    large_keys compare "$SOURCE" "$PORT"
+}
+
+# bats test_tags=extended
 @test "a large key of 24 MB is not in the program's memory twice" {
     local request
 

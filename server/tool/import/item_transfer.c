@@ -78,24 +78,22 @@ void item_send(struct side *side, struct slice key, const struct item *item, boo
     struct slice words[8] = {slice_of("RESTORE"), key, {NULL, 0}, item->payload};
     const char *argv[8];
     size_t lens[8];
-    char left[24], flags[16];
+    uint8_t left[24], flags[24];
     int argc = 4;
 
     if (item->payload.len == 0) {
         side_send_key(side, "DEL", NULL, key);
         return;
     }
-    snprintf(left, sizeof left, "%lld", (long long)item->left_ms);
-    words[2] = slice_of(left);
+    words[2] = (struct slice){left, i64_to_text(left, item->left_ms)};
     if (side->wants_valkey_hash && valkey_hash_of(item->payload, &translated))
         words[3] = (struct slice){translated.data, translated.len};
     if (replaces)
         words[argc++] = slice_of("REPLACE");
     /* redis has no flags or tags. A value from there says nothing about them, so the key keeps its own. */
     if (side->is_corral && item->tags.data != NULL) {
-        snprintf(flags, sizeof flags, "%u", item->flags);
         words[argc++] = slice_of("ITEM");
-        words[argc++] = slice_of(flags);
+        words[argc++] = (struct slice){flags, u64_to_text(flags, item->flags)};
         words[argc++] = item->tags;
     }
     for (int i = 0; i < argc; i++) {

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "cluster/slot.h"
+#include "protocol/resp.h"
 #include "server/base/clock.h"
 #include "server/base/escape.h"
 #include "server/tool/import/masters.h"
@@ -217,12 +218,31 @@ void side_aim(struct side *side, struct slice key)
         side->link = &side->links[side->link_of_slot[slot_of_key(key)]];
 }
 
-void side_send(struct side *side, int argc, const char **argv, const size_t *lens)
+static void append(struct side *side, const void *bytes, size_t len)
 {
     redisContext *link = side->link->node.link;
 
-    if (redisAppendCommandArgv(link, argc, argv, lens) != REDIS_OK && link->err == 0)
-        side_end(side, argv[0], "out of memory");
+    if (len > 0 && redisAppendFormattedCommand(link, bytes, len) != REDIS_OK && link->err == 0)
+        side_end(side, "a request", "out of memory");
+}
+
+/* redisAppendCommandArgv() would take three times as long, and copy each value once more. */
+void side_send(struct side *side, int argc, const char **argv, const size_t *lens)
+{
+    uint8_t text[512], *end = resp_put_array(text, (size_t)argc);
+
+    for (int i = 0; i < argc; i++) {
+        struct slice word = {(const uint8_t *)argv[i], lens != NULL ? lens[i] : strlen(argv[i])};
+
+        if (RESP_BULK_MAX(word.len) + RESP_HEADER_MAX <= (size_t)(text + sizeof text - end)) {
+            end = resp_put_bulk(end, word);
+            continue;
+        }
+        append(side, text, (size_t)(resp_put_bulk_header(end, word.len) - text));
+        append(side, word.data, word.len);
+        end = resp_put_eol(text);
+    }
+    append(side, text, (size_t)(end - text));
 }
 
 void side_send_key(struct side *side, const char *command, const char *subcommand, struct slice key)

@@ -42,16 +42,23 @@ struct section {
     struct pieces_run run;
     struct out libraries;
     struct filter seen, changed;
-    bool all_changed; /* there are too many bulk records to keep them in memory */
-    struct out bulk;  /* all bulk records */
+    bool all_changed;     /* there are too many bulk records to keep them in memory */
+    struct out bulk;      /* all bulk records */
+    struct section *next; /* in file->surveyed */
 
     struct replay *batch; /* NULL: it has no record yet */
     uint64_t filled;      /* estimated bytes of the batch */
     size_t bulk_passed;   /* bytes of `bulk` that are before the current record */
     struct out time;      /* the last RECORD_TIME, for the next batch */
+    struct out later;     /* the records for step 4. It has failed if they are too many */
     uint64_t range_bytes[RANGES];
     unsigned first_range, end_range;
 };
+
+static bool only_checks(const struct batch_visitor *visitor)
+{
+    return visitor->batch == NULL;
+}
 
 /* ---- passes ---- */
 
@@ -273,7 +280,7 @@ static enum replay_status apply(struct section *s, const struct record *record)
 
 static void hand_out(struct section *s)
 {
-    if (s->batch != NULL && s->visitor->batch != NULL)
+    if (s->batch != NULL && !only_checks(s->visitor))
         s->visitor->batch(s->visitor->arg, s->batch);
     replay_end(&s->batch);
     blob_fade_now(SIZE_MAX); /* the next batch needs the memory */
@@ -299,6 +306,12 @@ static enum replay_status end_if_filled(struct section *s)
     return s->filled >= s->batch_bytes / 2 ? end_unchanged(s) : REPLAY_OK;
 }
 
+static void keep_for_later(struct section *s, const struct record *record)
+{
+    if (!s->later.failed)
+        out_append(&s->later, record->bytes.data, record->bytes.len);
+}
+
 /* Also measures the ranges of changed keys. */
 static enum replay_status take_unchanged(struct section *s, const struct record *record)
 {
@@ -311,14 +324,19 @@ static enum replay_status take_unchanged(struct section *s, const struct record 
         out_append(&s->time, record->bytes.data, record->bytes.len);
     }
     s->bulk_passed += is_bulk(record) ? record->bytes.len : 0;
-    if (!record->has_key)
+    if (!record->has_key) {
+        keep_for_later(s, record);
         return s->batch != NULL ? apply(s, record) : REPLAY_OK;
+    }
     hash = hash_of(s, record);
     begins_run = !follow_pieces(s, record, hash) && s->run.is_open && s->run.hash == hash;
     if (is_changed(s, hash)) {
         s->range_bytes[hash % RANGES] += bytes_of(record);
+        keep_for_later(s, record);
         return REPLAY_OK;
     }
+    if (only_checks(s->visitor) && record->is_valid_string && !s->run.is_open)
+        return REPLAY_OK;
     if ((begins_run && (status = end_if_filled(s)) != REPLAY_OK) || (status = apply(s, record)) != REPLAY_OK)
         return status;
     s->filled += bytes_of(record);
@@ -330,6 +348,9 @@ static const char *each_unchanged(struct section *s)
     enum replay_status status;
     const char *why;
 
+    s->bulk_passed = 0;
+    s->later.limit = 1 + s->batch_bytes / 8;
+    memset(s->range_bytes, 0, sizeof s->range_bytes);
     if ((why = pass(s, take_unchanged)) == NULL && (status = end_unchanged(s)) != REPLAY_OK)
         why = replay_status_text(status);
     out_clear(&s->time, 0);
@@ -363,34 +384,50 @@ static void choose_ranges(struct section *s)
     }
 }
 
+static const char *pass_changed(struct section *s)
+{
+    enum replay_status status;
+
+    if (s->later.failed)
+        return pass(s, take_changed);
+    status = take_frame(s, (struct slice){s->later.data, s->later.len}, take_changed);
+    return status != REPLAY_OK ? replay_status_text(status) : NULL;
+}
+
 /* There is at least one pass. It also checks all records that have no key. */
 static const char *each_changed(struct section *s)
 {
     const char *why = NULL;
 
-    while (why == NULL && s->end_range < RANGES) {
+    for (s->end_range = 0; why == NULL && s->end_range < RANGES;) {
         choose_ranges(s);
-        if ((why = pass(s, take_changed)) == NULL)
+        if ((why = pass_changed(s)) == NULL)
             hand_out(s);
     }
+    out_free(&s->later);
     return why;
 }
 
 /* ---- sections ---- */
 
-static const char *read_section(struct section *s)
+/* Steps 1 and 2. */
+static const char *survey(struct section *s)
 {
     const char *why = pass(s, count);
 
     if (why != NULL || s->bytes == 0)
         return why;
-    if (s->walks)
-        return "it is not complete";
+    return s->walks ? "it is not complete" : find_changed(s);
+}
+
+/* Steps 3 and 4. */
+static const char *each_key(struct section *s)
+{
+    const char *why;
+
     if (s->visitor->libraries != NULL)
         s->visitor->libraries(s->visitor->arg, (struct slice){s->libraries.data, s->libraries.len});
-    if ((why = find_changed(s)) != NULL || (why = each_unchanged(s)) != NULL)
-        return why;
-    return each_changed(s);
+    return (why = each_unchanged(s)) != NULL ? why : each_changed(s);
 }
 
 static void free_section(struct section *s)
@@ -400,24 +437,63 @@ static void free_section(struct section *s)
     out_free(&s->libraries);
     out_free(&s->bulk);
     out_free(&s->time);
+    out_free(&s->later);
     free(s);
+}
+
+/* Returns false if the surveys would need more memory than half a batch. */
+static bool keep_survey(struct section *s)
+{
+    uint64_t bytes = 0;
+
+    s->next = s->file->surveyed;
+    for (const struct section *k = s; k != NULL; k = k->next)
+        bytes += sizeof *k + k->changed.len * sizeof *k->changed.words + k->libraries.cap + k->bulk.cap;
+    if (bytes > s->batch_bytes / 2)
+        return false;
+    s->file->surveyed = s;
+    return true;
+}
+
+/* Returns NULL if the section that begins here has to be surveyed. */
+static struct section *take_surveyed(struct batch_file *file, uint64_t begin)
+{
+    for (struct section **at = &file->surveyed, *s; (s = *at) != NULL; at = &s->next) {
+        if (s->begin == begin) {
+            *at = s->next;
+            return s;
+        }
+    }
+    return NULL;
 }
 
 const char *batches_each(struct batch_file *file, const struct batch_visitor *visitor)
 {
     uint64_t at = FRAME_FILE_HEAD;
-    const char *why;
+    const char *why = NULL;
 
     do {
-        struct section *s = must_have(calloc(1, sizeof *s));
+        struct section *s = take_surveyed(file, at);
+        bool is_new = s == NULL;
 
-        s->file = file;
+        if (is_new) {
+            s = must_have(calloc(1, sizeof *s));
+            s->file = file;
+            s->begin = at;
+            s->seed = (uint64_t)clock_now_us();
+        }
         s->visitor = visitor;
-        s->begin = at;
-        s->seed = (uint64_t)clock_now_us();
-        why = read_section(s);
+        if ((!is_new || (why = survey(s)) == NULL) && s->bytes > 0)
+            why = each_key(s);
         at = s->end;
-        free_section(s);
+        if (why != NULL || !only_checks(visitor) || !keep_survey(s))
+            free_section(s);
     } while (why == NULL && at != file->end);
     return why;
+}
+
+void batches_end(struct batch_file *file)
+{
+    while (file->surveyed != NULL)
+        free_section(take_surveyed(file, file->surveyed->begin));
 }

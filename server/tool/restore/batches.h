@@ -8,7 +8,8 @@
  *    collection count as one record. It uses Bloom filters, so a few other keys count as changed, too.
  * 3. One pass brings all other keys, batch after batch. Before a batch is handed out, it gets the later *bulk
  *    records* of the file: flushes, SWAPDB and dropped groups.
- * 4. The changed keys are divided by their hashes, and each of their batches takes another pass.
+ * 4. The changed keys are divided by their hashes, and each of their batches takes another pass. Usually
+ * their records are so few that step 3 can keep them in memory for this.
  *
  * Keys are identified only by their names, because SWAPDB changes their databases.
  *
@@ -25,9 +26,11 @@ struct batch_file {
     /* 0 at first. batches_each() sets it, so that the next call ignores what a node has appended meanwhile.
      */
     uint64_t end;
+    struct section
+        *surveyed; /* NULL at first. After a check, the next call can skip steps 1 and 2 for these */
 };
 
-/* Each function may be NULL. */
+/* Each function may be NULL. Without `batch`, the file is only checked. */
 struct batch_visitor {
     void (*libraries)(void *arg, struct slice all); /* for saved_next_library() */
     /* All keys of the batch have their final values. Each key of a section is in one batch. */
@@ -41,5 +44,7 @@ struct batch_visitor {
 
 /* Applies all records of the file. Returns NULL, or why it has failed. */
 const char *batches_each(struct batch_file *file, const struct batch_visitor *visitor);
+/* Call it after the last batches_each(). */
+void batches_end(struct batch_file *file);
 
 #endif

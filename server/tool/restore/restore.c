@@ -79,6 +79,7 @@ static bool restore(struct restoring *r, const char *path)
     why = file.fd < 0 ? strerror(errno) : check_and_send(r, &file);
     if (why != NULL)
         fprintf(stderr, "corral: cannot restore %s: %s\n", LOG_STRING(path), why);
+    batches_end(&file);
     if (file.fd >= 0)
         close(file.fd);
     out_clear(&r->libraries, 0);
