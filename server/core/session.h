@@ -281,6 +281,11 @@ static inline bool session_waits_openly(const struct session *s)
 {
     return s->parked == PARK_WAITING || (s->parked == PARK_CALL && s->waits_by_wish);
 }
+/* Returns true if the first request awaits replies or locks of other nodes. */
+static inline bool session_asks_other_nodes(const struct session *s)
+{
+    return s->queue != NULL || s->gather != NULL || s->locking != NULL;
+}
 /* Returns true if the session must not wait any longer when its client sends another request. */
 static inline bool session_yields(const struct session *s)
 {

@@ -707,7 +707,7 @@ static enum dispatch_status dispatch_requests(struct worker *w, struct dispatch_
             return DISPATCH_CLOSE;
         }
         if (in->session->parked != PARK_NOT) {
-            if (in->session->queue != NULL || in->session->gather != NULL || in->session->locking != NULL)
+            if (session_asks_other_nodes(in->session))
                 backpressure_note_keys(conn_of(in->session),
                                        reply_guess_keys(in->session, &b->entries[done]));
             leave_parked(in, b, done);

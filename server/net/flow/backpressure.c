@@ -228,17 +228,13 @@ static void become_patient(struct backpressure *b)
     b->stalled = 0;
 }
 
-static bool asks_other_nodes(const struct conn *c)
-{
-    return c->session.queue != NULL || c->session.gather != NULL || c->session.locking != NULL;
-}
-
 /* A guess counts until the reply is there, so that not all of the queue goes to other nodes at once. */
 static bool awaits_answers(const struct conn *c)
 {
     enum { ANSWER_MS = 1000 };
 
-    return asks_other_nodes(c) && c->worker->ticks_ms - c->backpressure.admitted_ms < ANSWER_MS;
+    return session_asks_other_nodes(&c->session) &&
+           c->worker->ticks_ms - c->backpressure.admitted_ms < ANSWER_MS;
 }
 
 void backpressure_account(struct conn *c, size_t bytes)
@@ -259,7 +255,7 @@ void backpressure_account(struct conn *c, size_t bytes)
         b->recent_bytes = MAX(b->recent_bytes, p->keys != 0 ? bytes : bytes - p->bytes);
         b->has_misjudged |= p->seemed_short && bytes - p->bytes > 2 * BACKPRESSURE_SHORT_BYTES;
     }
-    if (p->keys != 0 && !asks_other_nodes(c))
+    if (p->keys != 0 && !session_asks_other_nodes(&c->session))
         end_keys(c);
     if (bytes == 0 && p->bytes > 0 && p->has_waited)
         become_patient(b); /* the clients in the queue do read */
