@@ -100,7 +100,6 @@ enum peer_knows {
     /* What every supported version announces. Nodes of 0.4.0 test these bits one by one. */
     PEER_KNOWS_BASICS = 0xffe4,
     PEER_IS_AFTER_0_4 = 1 << 16, /* it is newer than 0.4.0. The next release takes the next bit */
-    PEER_KNOWS_LOCKS = PEER_IS_AFTER_0_4,
     PEER_FEATURES = PEER_KNOWS_BASICS | PEER_IS_AFTER_0_4 /* those of this version */
 };
 
@@ -160,7 +159,7 @@ enum peer_status {
 struct peer_header {
     uint32_t length; /* of everything behind the first four bytes */
     uint8_t kind, dialect, db, flags;
-    bool has_locks; /* the keys are locked for this request. Only for nodes with PEER_KNOWS_LOCKS */
+    bool has_locks; /* the keys are locked for this request. Only for nodes with PEER_IS_AFTER_0_4 */
     uint32_t id, time_ms;
     uint64_t epoch;
     union {
