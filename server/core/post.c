@@ -91,7 +91,7 @@ static bool is_invalidation(enum worker_msg_kind kind)
 {
     return kind == WORKER_MSG_INVALID || kind == WORKER_MSG_CHANGED || kind == WORKER_MSG_ALL_INVALID ||
            kind == WORKER_MSG_ALL_ELSEWHERE || kind == WORKER_MSG_REDIRECTED ||
-           kind == WORKER_MSG_REDIRECT_LOST;
+           kind == WORKER_MSG_REDIRECT_LOST || kind == WORKER_MSG_BARRIER;
 }
 
 static bool is_for_subscribers(enum worker_msg_kind kind)

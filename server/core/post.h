@@ -64,6 +64,8 @@ enum worker_msg_kind {
     WORKER_MSG_REDIRECTED,
     /* The client `about`, to which the invalidations are redirected, does not exist. */
     WORKER_MSG_REDIRECT_LOST,
+    /* Its receipt also waits for the invalidations that earlier messages have redirected to other nodes. */
+    WORKER_MSG_BARRIER,
     WORKER_MSG_LISTEN,   /* a client of another node redirects its invalidations to this one */
     WORKER_MSG_WAKE,     /* try a waiting request again */
     WORKER_MSG_TIME_OUT, /* end a waiting request as if it had timed out */

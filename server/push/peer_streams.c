@@ -304,6 +304,16 @@ bool peer_streams_add_redirect(struct server *server, uint64_t mark, enum stream
     return true;
 }
 
+void peer_streams_await_redirects(struct server *server, struct receipt *receipt)
+{
+    LOCKED(&server->peer_streams->lock);
+
+    for (struct peer *p = server->peer_streams->peers; p != NULL; p = p->next) {
+        if (p->has_listeners && !p->is_given_up && out_pending(&p->backlog) > 0)
+            receipts_hold(&p->held, receipt, end_of(p), (instant){0});
+    }
+}
+
 void peer_streams_note_subscribe(struct server *server)
 {
     LOCKED(&server->peer_streams->lock);

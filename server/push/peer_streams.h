@@ -73,6 +73,8 @@ void peer_streams_add_event(struct server *server, uint64_t mark, struct slice c
 /* The same for CLIENT TRACKING with REDIRECT. `body` may be NULL. Returns false if the peer is no member. */
 bool peer_streams_add_redirect(struct server *server, uint64_t mark, enum stream_kind kind,
                                const struct blob *body, post_address about, post_address to);
+/* Pins the receipt until the peers have all such records so far, or are given up. It may be NULL. */
+void peer_streams_await_redirects(struct server *server, struct receipt *receipt);
 /* Returns true if writers may not have waited for such records to this peer. */
 bool peer_streams_are_late_with_redirects(struct server *server, const struct node_id *peer);
 /* A client of this node subscribes. Until its reply, other nodes may publish without counting it. */

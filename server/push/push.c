@@ -429,6 +429,7 @@ static void hand_over(struct worker *w, const struct worker_msg *msg, uint64_t i
     case WORKER_MSG_EVENT_GAP:
     case WORKER_MSG_REDIRECTED:
     case WORKER_MSG_LISTEN:
+    case WORKER_MSG_BARRIER:
     case WORKER_MSG_UNPAUSE: return;
     }
 }
@@ -472,6 +473,7 @@ static bool open_worker_msg(struct worker *w, const struct worker_msg *msg)
     case WORKER_MSG_ALL_INVALID:
     case WORKER_MSG_ALL_ELSEWHERE: tell_all_trackers(w, msg->kind); return true;
     case WORKER_MSG_UNPAUSE: wake_paused(w); return true;
+    case WORKER_MSG_BARRIER: peer_streams_await_redirects(w->server, msg->receipt); return true;
     case WORKER_MSG_GAP:
         flush_listeners(w);
         /* fall through */

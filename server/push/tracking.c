@@ -476,6 +476,11 @@ void tracking_heard(struct server *server, struct slice name, post_address but)
 {
     /* The writer may have read the key again since its change, for example in the same script. */
     invalidate(server->tracking, name, but, true);
+    /* A flush or an eviction may have removed the key from the table, and its message may still be on its
+     * way. The writer's node must not get its CONFIRM before that has arrived. Waiting for the receipt itself
+     * could deadlock, because it may wait for a CONFIRM of that node. */
+    if (receipts_of_key(&server->receipts, name) != 0)
+        post_everybody(server, WORKER_MSG_BARRIER);
 }
 
 void tracking_add_listener(struct server *server)

@@ -127,18 +127,23 @@ void receipts_note_key(struct worker *w, struct slice name)
     } while (!atomic_compare_exchange_weak(entry, &old, new));
 }
 
-void receipts_await_key(struct worker *w, struct slice name)
+uint64_t receipts_of_key(struct receipts *all, struct slice name)
 {
-    struct receipts *all = w != NULL ? &w->server->receipts : NULL;
     uint64_t tag, entry, number;
 
-    if (all == NULL || !receipts_are_open(all))
-        return;
+    if (!receipts_are_open(all))
+        return 0;
     entry = *entry_of_key(all, name, &tag);
     number = all->of_all_keys;
     if ((entry & TAG_MASK) == tag || (entry & TAG_MASK) == TAG_OF_SEVERAL)
         number = MAX(number, entry >> TAG_BITS);
-    receipts_await(w, number);
+    return number > all->confirmed ? number : 0;
+}
+
+void receipts_await_key(struct worker *w, struct slice name)
+{
+    if (w != NULL)
+        receipts_await(w, receipts_of_key(&w->server->receipts, name));
 }
 
 void receipts_note_all_keys(struct server *server)

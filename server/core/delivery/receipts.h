@@ -76,6 +76,8 @@ void receipts_await_batch(struct worker *worker);
 void receipts_note_key(struct worker *worker, struct slice name);
 /* Lets the replies wait for all messages about this key. */
 void receipts_await_key(struct worker *worker, struct slice name);
+/* Returns the number for which they would wait, or 0 if all these messages have arrived. */
+uint64_t receipts_of_key(struct receipts *all, struct slice name);
 /* Lets the replies wait for this number, which may be 0. */
 void receipts_await(struct worker *worker, uint64_t number);
 /* All receipts so far may be about any key. */

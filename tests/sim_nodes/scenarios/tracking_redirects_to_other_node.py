@@ -2,31 +2,14 @@
 import itertools
 
 from machine import sleep
-from scenarios.common.tracking import DROP_ALL, until_all_are_dropped
+from scenarios.common.tracking import DROP_ALL, pushes_before_reply, redirecting_clients, until_all_are_dropped
 
 SETUP = {"workers": 2, "latency": 0.002}
 
 
-def pushes_before_reply(client):
-    client.send(["PING"])
-    return [*itertools.takewhile(lambda reply: reply != "PONG", iter(client.receive, None))]
-
-
-def connect(s, reads_at, listens_at, *options):
-    """The listener has no subscription, so it is not disconnected when messages are lost."""
-    reader, listener = s.client(reads_at), s.client(listens_at)
-    listener("HELLO", 3)
-    reader("HELLO", 3)
-    number = listener("CLIENT", "ID")
-    assert reader("CLIENT", "TRACKING", "ON", *options, "REDIRECT", number) == "OK"
-    assert reader("CLIENT", "GETREDIR") == number
-    sleep(0.1)
-    return reader, listener, number
-
-
 def play(s):
     s.until_voting()
-    reader, listener, number = connect(s, 1, 2)
+    reader, listener, number = redirecting_clients(s, 1, 2)
     for owner, k in itertools.product((1, 2, 3), repeat=2):
         key = s.key_of(owner)
         reader("GET", key)
@@ -39,7 +22,7 @@ def play(s):
     reader.close()
     assert listener.receive() == DROP_ALL
 
-    reader, listener, number = connect(s, 1, 2, "BCAST", "PREFIX", "redirect")
+    reader, listener, number = redirecting_clients(s, 1, 2, "BCAST", "PREFIX", "redirect")
     pushes_before_reply(listener)
     s.ask(3, "SET", "redirect:1", 1)
     assert pushes_before_reply(listener) == [["invalidate", ["redirect:1"]]]
@@ -49,7 +32,7 @@ def play(s):
     assert reader.receive() == ["tracking-redir-broken", number]
     reader.close()
 
-    reader, listener, _ = connect(s, 1, 2)
+    reader, listener, _ = redirecting_clients(s, 1, 2)
     key = s.key_of(1)
     reader("GET", key)
     with s.cut([1], [2]):
@@ -66,7 +49,7 @@ def play(s):
         reader.rest()
     s.until_voting()
 
-    reader, listener, _ = connect(s, 3, 1)
+    reader, listener, _ = redirecting_clients(s, 3, 1)
     reader("GET", key)
     with s.frozen(3):
         until_all_are_dropped(listener)
