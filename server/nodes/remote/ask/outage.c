@@ -15,8 +15,9 @@
 #include "server/store/eviction/moved.h"
 
 enum {
-    LAST_TRY_MS = 75,   /* for a request that has used up its time */
-    FAILOVER_LEASES = 2 /* after this time, the successor of a failed node should have its leases */
+    LAST_TRY_MS = 75,    /* for a request that has used up its time */
+    FAILOVER_LEASES = 2, /* after this time, the successor of a failed node should have its leases */
+    TRANSIT_TRIES = 4    /* so many refusals may only mean that the key is on its way to the joint node */
 };
 
 enum max_wait outage_max_wait(const struct exec *x, uint32_t flags, struct slice name)
@@ -53,6 +54,16 @@ static bool fails_over(const struct exec *x, struct slice name)
         return false;
     return r->view->holder[g] == NOBODY ||
            since(x->steady, r->failed_at).ms < FAILOVER_LEASES * (int64_t)x->options->cluster_lease_ms;
+}
+
+/* A successor that has its lease also refuses a key that is on its way to the joint node or back. */
+static bool awaits_successor(const struct exec *x, uint16_t node, const struct ask *last, struct slice name)
+{
+    if (!fails_over(x, name))
+        return false;
+    if (node == ROUTE_NOBODY && routes_holder(x->worker->routes.routes, slot_of_key(name)) == ROUTE_NOBODY)
+        return true;
+    return last == NULL || last->cut_off || last->tries >= TRANSIT_TRIES || wait_budget_is_charged(x);
 }
 
 /* After one lease, control_has_majority() knows. Until then, even dead voters count as answering. */
@@ -103,7 +114,7 @@ enum outage outage_of(const struct exec *x, uint16_t node, const struct ask *las
         return OUTAGE_HERE;
     if (node == ROUTE_NOBODY && ask_all_nodes_stop(x))
         return OUTAGE_HERE;
-    if ((node == ROUTE_NOBODY || is_refused) && fails_over(x, name))
+    if ((node == ROUTE_NOBODY || is_refused) && awaits_successor(x, node, last, name))
         return OUTAGE_CERTAIN;
     if (node == ROUTE_NOBODY && may_await_quorum(x))
         return OUTAGE_SUSPECTED;
