@@ -103,10 +103,13 @@ static void run_queued(struct exec *x, struct queued *q, struct progress *p)
     if (q->backing != NULL)
         memory_becomes_value(x->worker, q->backing->capacity);
     admission_step_begin(x, &p->admission);
-    if (command_asks_all(q->command))
+    if (command_asks_all(q->command)) {
+        x->restarts = x->session->transaction->undo != NULL;
         hooks.run_everywhere(x, q->command, &q->request);
-    else
+        x->restarts = false;
+    } else {
         command_run_queued(x, q->command, &q->request);
+    }
     admission_step_end(x, &p->admission, q->command);
     p->refused |= !p->admission.begun && x->counters->oom_refused != refusals;
 }
@@ -141,7 +144,7 @@ static void free_until(struct queued **first, const struct queued *end)
     }
 }
 
-/* Returns false if a script has let the transaction wait. Its writes are undone then, and no request is
+/* Returns false if a request has let the transaction wait. Its writes are undone then, and no request is
  * freed. If the client has turned replies off, it does not get the beginning of the array either. */
 static bool run_queue(struct exec *x, struct queued *first, uint32_t len, bool refused)
 {
@@ -170,9 +173,9 @@ static bool run_queue(struct exec *x, struct queued *first, uint32_t len, bool r
     return true;
 }
 
-static bool is_script(const struct queued *q)
+static bool may_need_other_nodes(const struct queued *q)
 {
-    return command_is_script(q->command);
+    return command_is_script(q->command) || command_asks_all(q->command);
 }
 
 static void execute(struct exec *x, struct transaction *t, bool admitted)
@@ -183,7 +186,7 @@ static void execute(struct exec *x, struct transaction *t, bool admitted)
 
     if (before.len > BRIEF_LEN)
         group_io_send(x->worker->group_io);
-    if (x->worker->links != NULL && x->gathered == NULL && transaction_has(t, is_script))
+    if (x->worker->links != NULL && x->gathered == NULL && transaction_has(t, may_need_other_nodes))
         t->undo = hooks.begin_undo(x);
     if (t->undo == NULL) /* its writes are faster without watched keys */
         transaction_unwatch(x->server, x->session);

@@ -44,7 +44,7 @@ struct exec {
     bool park_on_origin_miss;
     bool scripted; /* called by a script */
     /* The script has only read so far, so it may wait for a fill, and is then executed again from its
-     * beginning. */
+     * beginning. A script or transaction that asks all nodes may also do this if its writes can be undone. */
     bool restarts;
     /* Executed for a waiting client by another one; if it must go on waiting, it writes no reply;
      * blocked_pops.h */

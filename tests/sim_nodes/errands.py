@@ -7,7 +7,6 @@ import hashlib
 import machine
 from caller import Callers
 from dialects import Error, read_resp, resp
-from job_history import is_upset
 from workload import PORT
 
 KEYS = ["errand:%d" % n for n in range(8)]
@@ -83,14 +82,6 @@ class Errands(Callers):
                     if steps[0] != "READ" or reply[0] != b"0":  # the walk has ended
                         steps.pop(0)
                     machine.sleep(rng.choice([0, 0.002, 0.03]))
-
-    def violations(self, upsets):
-        """A running script or transaction cannot wait for a link that is replaced at this moment (cluster/OPERATING.md)."""
-        def is_excused(o, text):
-            asks_all = "; KEYS " in o.kind or "; EVAL " in o.kind
-            return asks_all and "CLUSTERDOWN" in text and is_upset(self.weather.new_links, o.begin, o.end)
-        self.failed = [failure for failure in self.failed if not is_excused(*failure)]
-        return super().violations(upsets)
 
     def wrong(self, _):
         return []

@@ -10,6 +10,7 @@
 #include "server/nodes/cluster_scan/answer.h"
 #include "server/nodes/cluster_scan/scan_rounds.h"
 #include "server/nodes/handover/handover_take.h"
+#include "server/nodes/handover/joint/joint.h"
 #include "server/nodes/remote/gather/everywhere.h"
 #include "server/nodes/remote/gather/everywhere_now.h"
 #include "server/nodes/remote/gather/gather.h"
@@ -21,6 +22,7 @@ enum {
     REST_MS = 20,
     PAUSE_ROUNDS = 6, /* how many rounds a pause should last */
     PAUSE_MAX_MS = 300,
+    PATIENCE_PART = 8, /* a script that can start again stops its node for this part of the usual time */
 };
 
 struct cluster_scan {
@@ -185,19 +187,27 @@ static enum cluster_scan_result run_in_turns(struct exec *x, struct gather *g)
 /* ---- for a script or transaction ---- */
 
 /* No other worker stores items while the script runs. */
-static void await_own_moves(struct worker *w)
+static void await_own_moves(struct worker *w, int64_t max_ms)
 {
     struct unpacked *p;
 
-    move_await_all(w, link_now_max_mute_ms(w));
+    move_await_all(w, max_ms);
     while ((p = unpacker_next(w->server->handover->unpacker)) != NULL)
         take_store_unpacked(w, p);
+}
+
+/* The obstacle may stay for as long as the script or transaction stops this node. So the request is undone,
+ * and the node gets at least as much time for its other work as it has lost. Returns false if the request has
+ * to go on. */
+static bool gives_way(struct exec *x, int64_t lost_ms)
+{
+    return joint_asks_all_later(x, (span){MAX(lost_ms, REST_MS)});
 }
 
 static enum cluster_scan_result run_at_once(struct exec *x, struct gather *g)
 {
     static const struct timespec rest = {.tv_nsec = 1000 * 1000};
-    int64_t progress_ms = clock_ticks_ms();
+    int64_t progress_ms = clock_ticks_ms(), max_ms = link_now_max_mute_ms(x->worker), lost_ms;
     struct cluster_scan *c = g->scan;
     struct slice words[QUESTION_WORDS];
     uint8_t head[QUESTION_HEAD];
@@ -209,19 +219,23 @@ static enum cluster_scan_result run_at_once(struct exec *x, struct gather *g)
         c->question.words = c->words;
         scan_question_put(&c->question, head, words);
         if (!everywhere_is_all_here(x) &&
-            !everywhere_ask_now(x, &(struct request){.argv = words, .argc = QUESTION_WORDS}))
-            return fail(x, no_answer);
+            !everywhere_ask_now(x, &(struct request){.argv = words, .argc = QUESTION_WORDS})) {
+            lost_ms = since(clock_steady(), c->asked).ms; /* a link that is being replaced fails at once */
+            return lost_ms <= REST_MS + c->round_ms && gives_way(x, lost_ms) ? CLUSTER_SCAN_STOPS
+                                                                             : fail(x, no_answer);
+        }
         if ((result = add_answers(x, g)) != CLUSTER_SCAN_READY || (end = end_round(x, g)) == ROUND_DONE)
             return result;
         gather_restart(x, g);
         if (end == ROUND_NEXT)
             progress_ms = clock_ticks_ms();
-        else if (c->tries > TRIES_WITHOUT_PAUSE &&
-                 clock_ticks_ms() - progress_ms >
-                     link_now_max_mute_ms(x->worker) + PAUSE_ROUNDS * c->round_ms)
+        lost_ms = clock_ticks_ms() - progress_ms - PAUSE_ROUNDS * c->round_ms;
+        if (c->tries > TRIES_WITHOUT_PAUSE && lost_ms > max_ms / PATIENCE_PART && gives_way(x, lost_ms))
+            return CLUSTER_SCAN_STOPS;
+        if (c->tries > TRIES_WITHOUT_PAUSE && lost_ms > max_ms)
             return fail(x, unserved);
         if (end == ROUND_MOVING)
-            await_own_moves(x->worker);
+            await_own_moves(x->worker, x->restarts ? max_ms / PATIENCE_PART : max_ms);
         if (c->tries > TRIES_WITHOUT_PAUSE)
             nanosleep(&rest, NULL);
     }

@@ -325,10 +325,12 @@ static void run_command(const struct run *run, const struct command *c, struct r
 
     if (x->server->standby != NULL)
         hints_script_executes(x, c, rq);
-    if (run->everywhere != EVERYWHERE_REFUSED)
+    if (run->everywhere != EVERYWHERE_REFUSED) {
+        x->restarts = restart_of(run) != RESTART_IMPOSSIBLE;
         everywhere_run_queued(x, c, rq);
-    else if (!(modes & SERVER_ORIGINS) || origins_admit(run, c, rq, may_restart))
+    } else if (!(modes & SERVER_ORIGINS) || origins_admit(run, c, rq, may_restart)) {
         command_run_queued(x, c, rq);
+    }
     counter_add(x->counters, commands_processed, 1);
 }
 

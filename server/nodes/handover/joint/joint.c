@@ -1,6 +1,8 @@
 /* joint.c - brings the keys of a request to the joint node, and says where keys are meanwhile. */
 #include "server/nodes/handover/joint/joint.h"
 
+#include <sys/param.h>
+
 #include <utlist.h>
 
 #include "cluster/slot.h"
@@ -200,6 +202,18 @@ static int64_t max_wait_for_moves_ms(const struct exec *x)
     return busy_ms;
 }
 
+span joint_max_wait(const struct exec *x)
+{
+    int64_t timeout_ms = option_live(x->options, cluster_forward_timeout);
+    instant began = wait_budget_began(x), progress = x->worker->routes.routes->since;
+    int64_t waited_ms = since(x->steady, began).ms;
+
+    if (!is_before(began, progress) || waited_ms >= option_live(x->options, cluster_busy_timeout) ||
+        control_saw_failure(x->server->control, waited_ms + timeout_ms))
+        return (span){timeout_ms};
+    return since(after(progress, (span){timeout_ms}), began);
+}
+
 /* Returns how long the request may wait in all. A home keeps the keys of a granule that is about to move,
  * and several such moves may follow each other. So the time begins again while a key waits for a move, and
  * when the request returns from another node. */
@@ -221,12 +235,17 @@ static span max_wait_of(struct exec *x, const struct command *c, const struct re
     ms = since(x->steady, s->parked_first).ms;
     if ((moves.some || s->park_until.ms == 0) && ms < max_wait_for_moves_ms(x))
         return (span){ms + usual};
-    ms = since(s->park_until, s->parked_first).ms;
-    return (span){ms > usual ? ms : usual};
+    return (span){MAX(since(s->park_until, s->parked_first).ms, joint_max_wait(x).ms)};
+}
+
+static bool is_wait_cut_short(const struct exec *x)
+{
+    return x->session->outcome == PARK_TIMED_OUT && is_before(x->steady, x->session->park_until);
 }
 
 /* Lets the request wait, also an EXEC, because nothing of it has been executed. If it has waited for too
- * long, it is refused. */
+ * long, it is refused. If the asking node has ended the wait, only that node knows whether it has given the
+ * request up, or only its wait for a fill. So it gets the request back. */
 static void joint_wait(struct exec *x, const struct command *c, const struct request *rq)
 {
     span most;
@@ -239,6 +258,10 @@ static void joint_wait(struct exec *x, const struct command *c, const struct req
     }
     if (exec_park_early(x, most, after(x->steady, (span){JOINT_LOOK_MS}), "another-node")) {
         counter_add(x->counters, joint_waits, exec_outcome(x) == PARK_FRESH);
+        return;
+    }
+    if (x->asked != NULL && is_wait_cut_short(x)) {
+        x->asked->status = PEER_NOT_MINE;
         return;
     }
     if (x->session->outcome != PARK_FRESH && !wait_is_wanted(c, rq))

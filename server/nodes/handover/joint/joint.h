@@ -93,6 +93,9 @@ enum joint_bring joint_bring(struct exec *x, const struct command *command, cons
                              enum restart restart, struct read_ahead *ahead);
 /* Like joint_bring(), for a script that is about to ask all other nodes. */
 enum joint_bring joint_connect(struct exec *x, bool restarts);
+/* A script or transaction has asked all nodes in vain, for example because the move of some keys needs this
+ * node. Lets it start again after the pause, if x->restarts allows this and its time is not over. */
+bool joint_asks_all_later(struct exec *x, span pause);
 /* Like joint_bring(), for keys that this node serves. Their items may still be at the previous node
  * (handover.h).
  */

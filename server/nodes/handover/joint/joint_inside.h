@@ -165,6 +165,9 @@ bool joint_has_links(struct worker *w);
 bool joint_has_time(const struct exec *x);
 /* Returns how long a request waits that is unlikely to get its keys, or 0 ms if it gets the usual time. */
 span joint_short_wait(struct exec *x, const struct command *c, const struct request *rq);
+/* Returns how long the request may wait in all. Nodes may keep joining and stopping for seconds, so unless
+ * one has failed, cluster-forward-timeout begins again whenever slots move. */
+span joint_max_wait(const struct exec *x);
 /* A late script (locations/joint_keys.h) does not begin while it could not get its keys. Other scripts wait
  * only while a link ends. Returns true if the request waits. Call it before the gate, and again when the
  * request has become alone. */

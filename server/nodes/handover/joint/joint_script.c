@@ -260,7 +260,7 @@ bool joint_has_links(struct worker *w)
 static span restart_limit(const struct exec *x)
 {
     const struct session *s = x->session;
-    int64_t usual = option_live(x->options, cluster_forward_timeout), ms = 0;
+    int64_t usual = joint_max_wait(x).ms, ms = 0;
 
     if (s->outcome == PARK_WOKEN && (s->holding & HOLDS_FILL))
         ms = since(s->park_until, s->parked_first).ms;
@@ -297,7 +297,7 @@ static bool go_to_joint_node(struct exec *x, bool is_for_tag)
 /* Returns true if less than half of the time is over for which the request may wait. */
 bool joint_has_time(const struct exec *x)
 {
-    int64_t most = option_live(x->options, cluster_forward_timeout) / 2;
+    int64_t most = joint_max_wait(x).ms - option_live(x->options, cluster_forward_timeout) / 2;
 
     return exec_outcome(x) == PARK_FRESH || since(x->steady, x->session->parked_first).ms < most;
 }
@@ -463,6 +463,20 @@ enum joint_bring joint_connect(struct exec *x, bool restarts)
         (!restarts || !joint_has_time(x) || joint_keys_coming(x->server->joint_keys) == 0))
         return JOINT_BROUGHT;
     return restarts && start_again(x, (span){JOINT_LOOK_MS}) ? JOINT_STARTS_AGAIN : JOINT_FAILED;
+}
+
+bool joint_asks_all_later(struct exec *x, span pause)
+{
+    span most = joint_max_wait(x);
+
+    if (!x->restarts)
+        return false;
+    if (!wait_budget_allows(x, wait_budget_began(x), most)) {
+        wait_budget_charge(x, wait_budget_began(x));
+        return false;
+    }
+    pause.ms += since(clock_steady(), x->steady).ms; /* x->steady is the time at which this run began */
+    return park(x, (span){most.ms + pause.ms}, pause);
 }
 
 bool joint_script_waits(struct exec *x, const struct command *c, const struct request *rq)

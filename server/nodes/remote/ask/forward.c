@@ -409,7 +409,7 @@ static bool stays_unsent(const struct exec *x, const struct forward *f, const st
         return true;
     if (is_new)
         return blocks && (x->asked != NULL ? hurries : session_waits_no_more(x->session));
-    return hurries && (blocks || !(flags_of(e) & CMD_WRITE));
+    return hurries && (blocks || (!(flags_of(e) & CMD_WRITE) && (f->of_one_key || x->worker->finishing)));
 }
 
 /* A write whose wait for a fill has timed out still has to be executed. If it now waits for something else,
