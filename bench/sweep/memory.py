@@ -1,12 +1,14 @@
 """memory.py - measures the bytes per key for strings and collections of many sizes."""
 import re
+import statistics
 from collections.abc import Callable, Iterable, Iterator
 
 from measure import Result
 from rows import Size, noise
-from targets import Requests, blocks_of, encode, start
+from targets import Requests, Target, blocks_of, encode, start
 
 KEY = "app:object:@@@@@@@"
+LEAST_GROWTH = 18 << 20  # Corral's log grows in steps of about 2 MB
 
 
 def collections(n: int) -> dict[str, list[Requests]]:
@@ -39,22 +41,26 @@ def shapes(seed: int) -> Iterator[tuple[str, int, list[Requests]]]:
             yield f"{name}, {n} members", max(3, 300000 // n), requests
 
 
+def bytes_per_key(server: Target, keys: int, parts: list[bytes]) -> float:
+    """Stores at least so many keys. The first third is not counted, because the server also allocates its buffers then."""
+    step = keys // 8 + 1
+    used: list[float] = []
+    while not server.errors() and (len(used) < 3 or len(used) * step < keys or used[-1] - used[0] < LEAST_GROWTH):
+        server.link.load(blocks_of((b"%07d" % (len(used) * step + i)).join(parts) for i in range(step)))
+        used.append(server.info("memory", "used_memory"))
+    used = used[len(used) // 3:]
+    return 0 if server.errors() else statistics.linear_regression(range(len(used)), used).slope / step
+
+
 def measure_memory(programs: dict[str, str], seed: int, pattern: str) -> Iterator[Result]:
     for name, keys, requests in shapes(seed):
         if not re.search(pattern, name):
             continue
         parts = encode(requests).split(b"@@@@@@@")
-        # The first keys are not counted, because the server also allocates its buffers for them.
-        batches = [blocks_of((b"%07d" % i).join(parts) for i in numbers)
-                   for numbers in (range(keys, keys + keys // 2 + 1), range(keys))]
         own: dict[str, float] = {}
         peers: dict[str, float] = {}
         for server in (start(*program) for program in programs.items()):
-            used = []
-            for blocks in batches:
-                server.link.load(blocks)
-                used.append(server.info("memory", "used_memory"))
-            if not server.errors():
-                (peers if server.is_peer else own)[server.name] = (used[1] - used[0]) / keys
+            if size := bytes_per_key(server, keys, parts):
+                (peers if server.is_peer else own)[server.name] = size
             server.process.close()
         yield Result(name, own | peers, {build: size / min(peers.values()) for build, size in own.items() if peers})
