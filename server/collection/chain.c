@@ -1,7 +1,6 @@
 #include "server/collection/chain.h"
 
 #include "server/base/check.h"
-#include "server/collection/packed.h"
 
 enum {
     CHUNK_MIN = 512,

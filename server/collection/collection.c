@@ -4,10 +4,9 @@
 
 #include "server/base/check.h"
 #include "server/collection/chain.h"
-#include "server/collection/hashed.h"
-#include "server/collection/field_ttls.h"
-#include "server/collection/packed.h"
-#include "server/collection/packed_member.h"
+#include "server/collection/dense_draft.h"
+#include "server/collection/member_walk.h"
+#include "server/collection/portable.h"
 #include "server/collection/sorted.h"
 #include "server/collection/stream.h"
 
@@ -24,16 +23,10 @@ bool collection_may_hold(uint8_t kind, struct slice value)
 uint8_t collection_flags_with(const struct collection_head *head, struct slice member, struct slice value,
                               uint32_t count)
 {
-    enum { LONG_BYTES = 64, FEW = 128, MANY = 512 };
-    uint8_t flags = head->flags;
+    bool has_integers = head->kind == COLLECTION_SET && !(head->flags & COLLECTION_TEXT);
     int64_t ignored;
 
-    if (head->kind == COLLECTION_SET && !(flags & COLLECTION_TEXT) && !slice_to_i64(member, &ignored))
-        flags |= COLLECTION_TEXT;
-    if (member.len > LONG_BYTES || value.len > LONG_BYTES || count > MANY ||
-        ((head->kind == COLLECTION_SORTED || (flags & COLLECTION_TEXT)) && count > FEW))
-        flags |= COLLECTION_LARGE;
-    return flags;
+    return collection_flags_for(head, member, has_integers && slice_to_i64(member, &ignored), value, count);
 }
 
 static bool is_list(const uint8_t *image)
@@ -59,64 +52,53 @@ bool collection_is_gone(const uint8_t *image)
     return !is_stream(image) && collection_count(image) == 0;
 }
 
-bool collection_find(const uint8_t *image, size_t len, struct slice member, struct slice *value)
+bool collection_find_until(const uint8_t *image, struct slice member, struct slice *value, double *moment)
 {
-    static thread_local uint8_t digits[MEMBER_DIGITS];
-    const uint8_t *at = image + PACKED_HEAD, *end = image + len, kind = image[0];
-    struct slice m, v;
-
-    if (collection_is_hashed(image))
-        return hashed_find(image, member, value);
-    while (at < end) {
-        at = member_get(at, &m, &v, kind);
-        if (!member_is(m, member))
-            continue;
-        if (value != NULL) {
-            member_text(&v, digits);
-            *value = v;
-        }
-        return true;
-    }
-    return false;
+    return collection_is_dense(image) ? dense_find_until(image, member, value, moment)
+                                      : hashed_find_until(image, member, value, moment);
 }
 
-bool collection_next(const uint8_t *image, size_t len, uint32_t *at, struct slice *member,
-                     struct slice *value)
+bool collection_remove(uint8_t *image, struct slice member)
 {
-    static thread_local uint8_t digits[MEMBER_DIGITS];
-    const uint8_t *next;
-
-    if (collection_is_hashed(image))
-        return hashed_next(image, at, member, value);
-    next = image + (*at != 0 ? *at : PACKED_HEAD);
-    if (next >= image + len)
-        return false;
-    next = member_get(next, member, value, image[0]);
-    member_text(value, digits);
-    *at = (uint32_t)(next - image);
-    return true;
+    return collection_is_dense(image) ? dense_remove(image, member) : hashed_remove(image, member);
 }
 
-double collection_next_due(const uint8_t *image, size_t len)
+static bool is_timed(const uint8_t *image)
 {
-    struct slice field;
-
-    if ((image[1] & COLLECTION_TIMED) == 0)
-        return HASHED_NEVER;
-    return collection_is_hashed(image) ? hashed_next_due(image, &field) : moments_next_due(image, len);
+    return (image[1] & COLLECTION_TIMED) != 0;
 }
 
-bool collection_is_spent(const uint8_t *image, size_t len, double now)
+uint32_t collection_overdue(const uint8_t *image, double now)
 {
-    if ((image[1] & COLLECTION_TIMED) == 0)
-        return false;
-    return collection_is_hashed(image) ? hashed_overdue(image, now) == hashed_count(image)
-                                       : moments_last_due(image, len) <= now;
+    if (!is_timed(image))
+        return 0;
+    return collection_is_dense(image) ? dense_overdue(image, now) : hashed_overdue(image, now);
 }
 
-bool collection_is_ordered(const uint8_t *image)
+double collection_next_due_field(const uint8_t *image, struct slice *field)
 {
-    return image[0] == COLLECTION_SET && (image[1] & (COLLECTION_TEXT | COLLECTION_LARGE)) == 0;
+    struct slice ignored;
+
+    if (!is_timed(image))
+        return COLLECTION_NEVER;
+    return collection_is_dense(image) ? dense_next_due(image, field)
+                                      : hashed_next_due(image, field != NULL ? field : &ignored);
+}
+
+double collection_next_due(const uint8_t *image)
+{
+    return collection_next_due_field(image, NULL);
+}
+
+void collection_shift_moments(uint8_t *image, double ms)
+{
+    if (is_timed(image))
+        (collection_is_dense(image) ? dense_shift_moments : hashed_shift_moments)(image, ms);
+}
+
+bool collection_is_spent(const uint8_t *image, double now)
+{
+    return is_timed(image) && collection_overdue(image, now) == collection_count(image);
 }
 
 /* The numbers have no leading zeros, so the longer one is farther from 0. */
@@ -145,8 +127,35 @@ const char *collection_type(uint8_t kind)
 
 /* ---- large ones, changed where they lie ---- */
 
+static size_t pack_hashed(uint8_t *run, const uint8_t *image)
+{
+    struct slice member, value;
+    struct dense_draft draft;
+    struct members m;
+    size_t len;
+
+    dense_draft_begin(&draft, image[0], image[1]);
+    for (members_begin(&m, image, MEMBERS_ALL); members_next(&m, &member, &value);)
+        CHECK(dense_draft_add(&draft, member, value, m.moment) == COLLECTION_NEW);
+    CHECK((len = dense_draft_end(&draft)) <= PACKED_MAX);
+    dense_draft_write(&draft, run);
+    return len;
+}
+
+static bool dense_is_small(const uint8_t *image)
+{
+    return dense_length(image) <= PACKED_MAX / 4 * 3;
+}
+
+static size_t pack_dense(uint8_t *run, const uint8_t *image)
+{
+    memcpy(run, image, dense_length(image));
+    return dense_length(image);
+}
+
+/* A function that is NULL has nothing to do. */
 struct layout {
-    void (*tidy)(uint8_t *image); /* NULL: nothing to do */
+    void (*tidy)(uint8_t *image);
     bool (*is_small)(const uint8_t *image);
     size_t (*pack)(uint8_t *run, const uint8_t *image);
     size_t (*could_be)(const uint8_t *image);
@@ -157,15 +166,18 @@ struct layout {
 
 static const struct layout *layout_of(const uint8_t *image)
 {
+    static const struct layout dense = {.is_small = dense_is_small, .pack = pack_dense};
     static const struct layout hashed = {
-        NULL,           hashed_is_small, packed_from_hashed, hashed_could_be, hashed_lengthen,
-        hashed_shorten, hashed_scrub};
+        NULL, hashed_is_small, pack_hashed, hashed_could_be, hashed_lengthen, hashed_shorten, hashed_scrub};
     static const struct layout chain = {chain_tidy,     chain_is_small, chain_pack, chain_could_be,
                                         chain_lengthen, chain_shorten,  chain_scrub};
     static const struct layout stream = {
         NULL, stream_is_small, stream_pack, stream_could_be, stream_lengthen, stream_shorten, stream_scrub};
 
-    return is_stream(image) ? &stream : is_list(image) ? &chain : &hashed;
+    return is_stream(image)             ? &stream
+           : is_list(image)             ? &chain
+           : collection_is_dense(image) ? &dense
+                                        : &hashed;
 }
 
 void collection_tidy(uint8_t *image)
@@ -184,25 +196,34 @@ size_t collection_pack(uint8_t *run, const uint8_t *image)
     return layout_of(image)->pack(run, image);
 }
 
-size_t collection_could_be(const uint8_t *image)
+size_t collection_could_be(const uint8_t *image, size_t len)
 {
-    return layout_of(image)->could_be(image);
+    size_t shorter;
+
+    if (!collection_is_dense(image))
+        return layout_of(image)->could_be(image);
+    shorter = dense_length(image) + dense_length(image) / 8;
+    shorter = shorter > PACKED_MAX ? shorter : PACKED_MAX + 8;
+    return shorter <= len / 4 * 3 ? shorter : 0;
 }
 
 void collection_lengthen(uint8_t *image, size_t size)
 {
-    layout_of(image)->lengthen(image, size);
+    if (layout_of(image)->lengthen != NULL)
+        layout_of(image)->lengthen(image, size);
 }
 
 void collection_shorten(uint8_t *image, size_t size)
 {
-    layout_of(image)->shorten(image, size);
+    if (layout_of(image)->shorten != NULL)
+        layout_of(image)->shorten(image, size);
 }
 
 struct slice collection_scrub(struct slice image, uint8_t run[PACKED_MAX])
 {
     uint8_t *bytes = (uint8_t *)(uintptr_t)image.data;
 
+    CHECK(!collection_is_dense(image.data));
     if (image.len <= PACKED_MAX) {
         if (!is_stream(image.data)) /* the other small layouts have no free space */
             return image;
@@ -214,20 +235,11 @@ struct slice collection_scrub(struct slice image, uint8_t run[PACKED_MAX])
 
 size_t collection_drop_expired(uint8_t *image, size_t len, double now)
 {
-    double moments[PACKED_COUNT_MAX];
     struct slice field;
 
-    if (collection_is_spent(image, len, now)) {
-        moments[0] = collection_next_due(image, len);
-        len = packed_make(image, COLLECTION_HASH);
-        CHECK(packed_set(image, &len, slice_of(""), slice_of("")) == PACKED_NEW);
-        return moments_join(image, len, moments);
-    }
-    if (!collection_is_hashed(image)) {
-        len = moments_part(image, len, moments);
-        (void)moments_expire(image, &len, moments, now);
-        return moments_join(image, len, moments);
-    }
+    CHECK(collection_is_hashed(image));
+    if (collection_is_spent(image, now))
+        return portable_put_spent(image, collection_next_due(image));
     while (hashed_next_due(image, &field) <= now)
         CHECK(hashed_remove(image, field));
     return len;
@@ -249,17 +261,18 @@ const char *collection_encoding(const uint8_t *image)
 
 size_t collection_arrival_size(struct slice bytes)
 {
-    bool lists = bytes.len > 0 && is_list(bytes.data);
+    size_t size;
 
-    if (bytes.len < 2 || (bytes.data[0] != COLLECTION_HASH && (bytes.data[1] & COLLECTION_TIMED)))
+    if (bytes.len < 2 || (bytes.data[0] != COLLECTION_HASH && is_timed(bytes.data)))
         return 0;
     if (is_stream(bytes.data))
         return stream_copy_size(bytes.data, bytes.len);
-    if (bytes.len > PACKED_MAX)
-        return lists ? chain_arrival_size(bytes.data, bytes.len) : hashed_size_of(bytes.data, bytes.len);
-    if (lists)
+    if (is_list(bytes.data) && bytes.len > PACKED_MAX)
+        return chain_arrival_size(bytes.data, bytes.len);
+    if (is_list(bytes.data))
         return list_is_valid(bytes.data, bytes.len) ? bytes.len : 0;
-    return packed_is_valid(bytes.data, bytes.len) ? bytes.len : 0;
+    size = portable_to_dense(NULL, 0, bytes, 0);
+    return size != 0 ? size : hashed_size_of(bytes.data, bytes.len);
 }
 
 bool collection_arrive(uint8_t *to, size_t size, struct slice bytes, int64_t ahead)
@@ -272,10 +285,13 @@ bool collection_arrive_spending(uint8_t *to, size_t size, struct slice bytes, in
 {
     if (is_stream(bytes.data))
         return stream_copy(to, size, bytes.data, bytes.len, spent);
-    if (bytes.len > PACKED_MAX)
-        return is_list(bytes.data) ? chain_arrive(to, size, bytes.data, bytes.len, spent)
-                                   : hashed_take_over(to, size, bytes.data, bytes.len, (double)ahead, spent);
-    memcpy(to, bytes.data, bytes.len);
-    moments_shift(to, bytes.len, (double)ahead);
-    return true;
+    if (is_list(bytes.data) && bytes.len > PACKED_MAX)
+        return chain_arrive(to, size, bytes.data, bytes.len, spent);
+    if (is_list(bytes.data)) {
+        memcpy(to, bytes.data, bytes.len);
+        return true;
+    }
+    return portable_to_dense(to, size, bytes, (double)ahead) == size ||
+           (size > PACKED_MAX && bytes.len > PACKED_MAX &&
+            hashed_take_over(to, size, bytes.data, bytes.len, (double)ahead, spent));
 }

@@ -2,14 +2,16 @@
  * store keeps it.
  *
  * The code calls such a block an image. It contains no pointers, so the store can move, copy and evict it and
- * send it to other nodes like a string. The first byte says which kind it is. There are two layouts, and the
- * length of the image decides which one is used:
+ * send it to other nodes like a string. The first byte says which kind it is.
  *
- *   packed.h   Up to PACKED_MAX bytes: a head, and the members one after the other. The code often calls this
- *              a run. It is in the log of the store. A change writes a new image. Readers copy the whole
- *              image and read the copy.
- *   hashed.h   Longer images: a blob with an index and free space, which is changed in place. To read or
- *              write it, a thread needs the lock of the shard.
+ * An image of up to PACKED_MAX bytes is *small*, and the code often calls it a run. It is in the log of the
+ * store. A change writes a new image. Readers copy the whole image and read the copy. A longer one is a blob
+ * with free space, which is changed in place. To read or write it, a thread needs the lock of the shard.
+ *
+ * Hashes, sets and sorted sets have two layouts:
+ *
+ *   dense.h    Up to about a thousand short members. It is converted when it leaves the process (portable.h).
+ *   hashed.h   All others. It has an index, and is never small.
  *
  * Lists also have two layouts, but contain elements instead of members: list.h and chain.h. Streams have a
  * single layout for all lengths: stream.h.
@@ -18,6 +20,8 @@
  * and writes the bytes that it gets. */
 #ifndef CORRAL_COLLECTION_H
 #define CORRAL_COLLECTION_H
+
+#include <math.h>
 
 #include "protocol/bytes.h"
 #include "server/base/clock.h"
@@ -33,19 +37,30 @@ enum collection_kind {
 enum collection_flags {
     COLLECTION_HASHED = 1, /* the layout is that of hashed.h */
     /* The next two flags decide what OBJECT ENCODING returns. Like in redis, they stay set. */
-    COLLECTION_LARGE = 2, /* the collection has had many or long members */
-    COLLECTION_TEXT = 4,  /* a set that has had a member that is not an integer */
-    COLLECTION_TIMED = 8, /* a hash with fields that have a time to live; see field_ttls.h and hashed.h */
-    COLLECTION_FLAGS = 15,
+    COLLECTION_LARGE = 2,  /* the collection has had many or long members */
+    COLLECTION_TEXT = 4,   /* a set that has had a member that is not an integer */
+    COLLECTION_TIMED = 8,  /* a hash with fields that have a time to live */
+    COLLECTION_DENSE = 16, /* the layout is that of dense.h */
+    COLLECTION_ENCODING = COLLECTION_LARGE | COLLECTION_TEXT,
+    COLLECTION_FLAGS = 15, /* those that can arrive */
 };
 
 /* The beginning of every image. */
 struct collection_head {
     uint8_t kind, flags;
-    uint16_t packed_count; /* only used by packed.h */
+    uint16_t packed_count; /* not used if the image has a heap */
 };
 
-enum { PACKED_MAX = 2048 };
+enum { PACKED_MAX = 2048, PACKED_HEAD = sizeof(struct collection_head) };
+
+/* Fields expire at a *moment*, a time in milliseconds. This one means that a field does not expire. */
+#define COLLECTION_NEVER ((double)INFINITY)
+
+/* The result of adding or changing a member. With COLLECTION_FULL, nothing has changed. */
+enum collection_set { COLLECTION_NEW, COLLECTION_KNOWN, COLLECTION_FULL };
+
+/* Returns false to stop. */
+typedef bool collection_visitor(void *arg, struct slice member, struct slice value, double moment);
 
 static inline struct collection_head collection_head(const uint8_t *image)
 {
@@ -58,6 +73,10 @@ static inline struct collection_head collection_head(const uint8_t *image)
 static inline bool collection_is_hashed(const uint8_t *image)
 {
     return (image[1] & COLLECTION_HASHED) != 0;
+}
+static inline bool collection_is_dense(const uint8_t *image)
+{
+    return (image[1] & COLLECTION_DENSE) != 0;
 }
 static inline bool collection_has_values(enum collection_kind kind)
 {
@@ -73,24 +92,45 @@ bool collection_may_hold(uint8_t kind, struct slice value);
  * members. */
 uint8_t collection_flags_with(const struct collection_head *head, struct slice member, struct slice value,
                               uint32_t count);
+/* The same if the caller knows whether the member is an integer. */
+static inline uint8_t collection_flags_for(const struct collection_head *head, struct slice member,
+                                           bool is_integer, struct slice value, uint32_t count)
+{
+    enum { LONG_BYTES = 64, FEW = 128, MANY = 512 };
+    uint8_t flags = head->flags;
+
+    if (head->kind == COLLECTION_SET && !is_integer)
+        flags |= COLLECTION_TEXT;
+    if (member.len > LONG_BYTES || value.len > LONG_BYTES || count > MANY ||
+        ((head->kind == COLLECTION_SORTED || (flags & COLLECTION_TEXT)) && count > FEW))
+        flags |= COLLECTION_LARGE;
+    return flags;
+}
 
 uint32_t collection_count(const uint8_t *image);
 /* Returns true if the key must be deleted because the collection is empty. A stream remains when it is
  * empty. */
 bool collection_is_gone(const uint8_t *image);
-/* Finds a member. Returns false if it does not exist. `value` may be NULL. For kinds without values, *value
- * is empty. If the value is stored as a number (packed_member.h), its text is valid until this thread calls
- * the same function again. This is also true for collection_next(). */
-bool collection_find(const uint8_t *image, size_t len, struct slice member, struct slice *value);
 
-/* Returns the next member. Set *at to 0 before the first call. The image must not change between the calls.
- * Lists and streams have their own functions: list_walk_next() and stream_walk_next(). */
-bool collection_next(const uint8_t *image, size_t len, uint32_t *at, struct slice *member,
-                     struct slice *value);
-
-/* Returns the time in milliseconds at which the next field expires, so that its memory can be freed. Returns
- * infinity if no field expires. */
-double collection_next_due(const uint8_t *image, size_t len);
+/* The following functions also see fields that have expired, until they are removed. member_walk.h has more.
+ */
+/* Finds a member. Returns false if it does not exist. `value` and `moment` may be NULL. For kinds without
+ * values, *value is empty. It is valid until this thread finds another member. */
+bool collection_find_until(const uint8_t *image, struct slice member, struct slice *value, double *moment);
+static inline bool collection_find(const uint8_t *image, struct slice member, struct slice *value)
+{
+    return collection_find_until(image, member, value, NULL);
+}
+/* Returns false if the member does not exist. */
+bool collection_remove(uint8_t *image, struct slice member);
+/* Returns the number of expired fields. */
+uint32_t collection_overdue(const uint8_t *image, double now);
+/* Returns the moment at which the next field expires, so that its memory can be freed. The second function
+ * also says which field it is. */
+double collection_next_due(const uint8_t *image);
+double collection_next_due_field(const uint8_t *image, struct slice *field);
+/* Adds this number of milliseconds to all times of expiry. */
+void collection_shift_moments(uint8_t *image, double ms);
 /* Converts the time at which a field expires. A cast is not enough: a double rounds the latest time up to
  * 2^63, and bytes from another node may have any number. */
 static inline instant instant_of_moment(double moment)
@@ -99,11 +139,14 @@ static inline instant instant_of_moment(double moment)
 }
 
 /* Returns true if all fields have expired. */
-bool collection_is_spent(const uint8_t *image, size_t len, double now);
+bool collection_is_spent(const uint8_t *image, double now);
 
 /* Returns true if this is a set that contains only integers, and few enough that redis would keep them in
  * order. */
-bool collection_is_ordered(const uint8_t *image);
+static inline bool collection_is_ordered(const uint8_t *image)
+{
+    return image[0] == COLLECTION_SET && (image[1] & COLLECTION_ENCODING) == 0;
+}
 /* Compares two integers in the form that slice_to_i64() accepts. Returns a number below 0, 0, or above 0. */
 int collection_compare_integers(struct slice a, struct slice b);
 
@@ -112,20 +155,20 @@ int collection_compare_integers(struct slice a, struct slice b);
 void collection_tidy(uint8_t *image);
 bool collection_is_small(const uint8_t *image);
 size_t collection_pack(uint8_t *run, const uint8_t *image);
-size_t collection_could_be(const uint8_t *image);
+size_t collection_could_be(const uint8_t *image, size_t len);
 void collection_lengthen(uint8_t *image, size_t size);
 void collection_shorten(uint8_t *image, size_t size);
 
-/* Call this before an image is written to a file. Its free space still contains removed members, because
- * clearing them at once would slow down each removal. Returns an image in which all unused bytes are zero.
+/* Call this before an image that is not dense is written to a file. Its free space still contains removed
+ * members, because clearing them at once would slow down each removal. Returns an image in which all unused
+ * bytes are zero.
  *
  * A small image is copied to `run` if necessary, which must be a multiple of 8. A large one is cleared in
  * place, so the caller needs the lock of the shard. Other threads may have pinned it: only bytes without a
  * meaning change, and a second call writes nothing, so a checksum of the result stays valid. */
 struct slice collection_scrub(struct slice image, uint8_t run[PACKED_MAX]);
-/* Removes the fields that have expired from a hash that has some, and returns the new length. No other thread
- * may use the image. An image cannot be empty, so if all fields have expired, the result is a small hash with
- * one expired field whose name and value are empty. */
+/* Removes the fields that have expired from a hash with an index, and returns the new length. No other thread
+ * may use the image. If all fields have expired, the result is that of portable_put_spent(). */
 size_t collection_drop_expired(uint8_t *image, size_t len, double now);
 
 /* Return the replies of TYPE (for the first byte of an image) and of OBJECT ENCODING. */

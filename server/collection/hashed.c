@@ -10,7 +10,6 @@
 #include "server/base/hash/splitmix.h"
 #include "server/collection/entry.h"
 #include "server/collection/order.h"
-#include "server/collection/packed.h"
 
 enum {
     LINK = HEAP_OVERHEAD, /* offset in a piece: the next entry of the same bucket */
@@ -247,7 +246,7 @@ static void put_entry(uint8_t *to, struct slice member, struct slice value, bool
 {
     uint8_t head[MOMENT];
 
-    if (moment == HASHED_NEVER) {
+    if (moment == COLLECTION_NEVER) {
         entry_put(to, member, value, has_value);
         return;
     }
@@ -257,7 +256,7 @@ static void put_entry(uint8_t *to, struct slice member, struct slice value, bool
 
 static size_t entry_cost(uint8_t kind, struct slice member, struct slice value, double moment)
 {
-    bool timed = moment != HASHED_NEVER;
+    bool timed = moment != COLLECTION_NEVER;
 
     value.len += timed ? MOMENT : 0;
     return links_for(timed || kind == COLLECTION_SORTED) +
@@ -271,20 +270,20 @@ static void note_flags(struct hashed *h, struct slice member, struct slice value
                 collection_flags_with(&h->head, member, value, h->count) | (timed ? COLLECTION_TIMED : 0));
 }
 
-enum hashed_set hashed_set_until(uint8_t *image, struct slice member, struct slice value, double moment)
+enum collection_set hashed_set_until(uint8_t *image, struct slice member, struct slice value, double moment)
 {
     struct hashed *h = head_of(image);
-    bool has_values = collection_has_values(h->head.kind), timed = moment != HASHED_NEVER;
+    bool has_values = collection_has_values(h->head.kind), timed = moment != COLLECTION_NEVER;
     uint64_t hash = hash_of(h, member);
     uint32_t old, place = find(image, hash, member, &old), piece = old, next = 0;
     size_t size = entry_cost(h->head.kind, member, value, moment);
 
     if (old != 0 && !has_values)
-        return HASHED_KNOWN;
+        return COLLECTION_KNOWN;
     if (old == 0 || timed != has_moment(image, old) || !may_stay(image, old, size))
         piece = heap_take(image, &h->heap, size);
     if (piece == 0)
-        return HASHED_FULL;
+        return COLLECTION_FULL;
     if (old != 0) {
         next = named(image, old + LINK);
         if (is_in_order(image, old))
@@ -304,12 +303,12 @@ enum hashed_set hashed_set_until(uint8_t *image, struct slice member, struct sli
     note_flags(h, member, value, timed);
     for (unsigned i = 0; i < 2 && h->count > h->buckets; i++)
         add_bucket(image);
-    return old == 0 ? HASHED_NEW : HASHED_KNOWN;
+    return old == 0 ? COLLECTION_NEW : COLLECTION_KNOWN;
 }
 
-enum hashed_set hashed_set(uint8_t *image, struct slice member, struct slice value)
+enum collection_set hashed_set(uint8_t *image, struct slice member, struct slice value)
 {
-    return hashed_set_until(image, member, value, HASHED_NEVER);
+    return hashed_set_until(image, member, value, COLLECTION_NEVER);
 }
 
 static void moved(uint8_t *image, uint32_t from, uint32_t to)
@@ -367,6 +366,17 @@ void hashed_gather(uint8_t *image, uint32_t gone)
     heap_slide(image, &h->heap, work < UINT32_MAX ? (uint32_t)work : UINT32_MAX, moved);
 }
 
+size_t hashed_gather_all(uint8_t *image)
+{
+    struct heap *heap = &head_of(image)->heap;
+    size_t least;
+
+    heap->sweep = 0;
+    heap_slide(image, heap, UINT32_MAX, moved);
+    least = heap->size - heap_loose_end(image, heap) + HEAP_PIECE_MIN;
+    return least > PACKED_MAX ? least : PACKED_MAX + 8;
+}
+
 void hashed_scrub(uint8_t *image)
 {
     const struct hashed *h = look_at(image);
@@ -393,10 +403,10 @@ bool hashed_append(uint8_t *image, struct slice member, struct slice value, doub
 
     if (piece == 0)
         return false;
-    *word(image, piece + LINK) = moment != HASHED_NEVER ? HAS_MOMENT : 0;
+    *word(image, piece + LINK) = moment != COLLECTION_NEVER ? HAS_MOMENT : 0;
     put_entry(image + bytes_of(image, piece), member, value, collection_has_values(h->head.kind), moment);
     h->count++;
-    note_flags(h, member, value, moment != HASHED_NEVER);
+    note_flags(h, member, value, moment != COLLECTION_NEVER);
     return true;
 }
 
@@ -469,12 +479,22 @@ bool hashed_order_all(uint8_t *image)
     while (hashed_next(image, &at, &member, &value)) {
         if (is_in_order(image, at)) {
             entry_get(image + bytes_of(image, at), &member, &value, true);
-            entries[count++] = (struct order_entry){score_of(value), at};
+            entries[count++] = (struct order_entry){.score = score_of(value), .piece = at};
         }
     }
     h->order = order_build(image, entries, count);
     free(entries);
     return true;
+}
+
+void hashed_order_each(uint8_t *image)
+{
+    struct hashed *h = head_of(image);
+    struct slice member, value;
+
+    for (uint32_t at = 0; hashed_next(image, &at, &member, &value);)
+        if (is_in_order(image, at))
+            h->order = order_add(image, h->order, at);
 }
 
 /* ---- its length ---- */
@@ -520,7 +540,7 @@ bool hashed_is_small(const uint8_t *image)
 {
     const struct hashed *h = look_at(image);
 
-    return h->count <= PACKED_COUNT_MAX / 2 && h->heap.size - h->heap.free - sizeof *h <= PACKED_MAX / 2;
+    return h->count <= DENSE_SORTED_MAX / 2 && h->heap.size - h->heap.free - sizeof *h <= PACKED_MAX / 2;
 }
 
 /* ---- reading it ---- */
@@ -541,21 +561,6 @@ uint64_t hashed_seed(const uint8_t *image)
 uint32_t hashed_order(const uint8_t *image)
 {
     return look_at(image)->order;
-}
-
-bool hashed_find(const uint8_t *image, struct slice member, struct slice *value)
-{
-    struct slice m, v;
-    uint32_t piece;
-
-    find(image, hash_of(look_at(image), member), member, &piece);
-    if (piece == 0)
-        return false;
-    if (value != NULL) {
-        entry_at(image, piece, &m, &v);
-        *value = v;
-    }
-    return true;
 }
 
 /* The results are offsets of the link to the next entry, or 0 if there is none. */
@@ -627,7 +632,7 @@ double hashed_moment(const uint8_t *image, uint32_t at)
     struct slice member, value;
 
     if (!has_moment(image, at))
-        return HASHED_NEVER;
+        return COLLECTION_NEVER;
     entry_get(image + bytes_of(image, at), &member, &value, true);
     return score_of(value);
 }
@@ -640,8 +645,10 @@ bool hashed_find_until(const uint8_t *image, struct slice member, struct slice *
     find(image, hash_of(look_at(image), member), member, &piece);
     if (piece == 0)
         return false;
-    entry_at(image, piece, &m, value);
-    *moment = hashed_moment(image, piece);
+    if (value != NULL)
+        entry_at(image, piece, &m, value);
+    if (moment != NULL)
+        *moment = hashed_moment(image, piece);
     return true;
 }
 
@@ -658,7 +665,7 @@ double hashed_next_due(const uint8_t *image, struct slice *member)
     struct slice value;
 
     order_walk_begin(&walk, look_at(image)->order, 0);
-    return order_walk_next(&walk, member, &value) ? score_of(value) : HASHED_NEVER;
+    return order_walk_next(&walk, member, &value) ? score_of(value) : COLLECTION_NEVER;
 }
 
 void hashed_shift_moments(uint8_t *image, double ms)
@@ -704,7 +711,7 @@ static uint64_t scan_bucket(const uint8_t *image, uint64_t position,
 
 /* A cursor consists of a mark for the seed and a position. It stays below 2^31, like the cursors of redis,
  * because some programs keep it in an int. So a step visits several buckets if there are more than 2^18. */
-enum { POSITION_BITS = 18, MARK_BITS = 13 };
+enum { POSITION_BITS = HASHED_POSITION_BITS, MARK_BITS = 13 };
 
 /* The mark comes from the hash of one fixed name, so it says no more about the seed than the order of a scan
  * does. It is never 0, which the cursors of older nodes have. */
@@ -750,7 +757,7 @@ static int next_said(const uint8_t *from, size_t len, uint32_t *at, struct said 
         return -1;
     next = piece_check(from + bytes_of(from, *at), end, &said->member);
     said->value = (struct slice){NULL, 0};
-    said->moment = HASHED_NEVER;
+    said->moment = COLLECTION_NEVER;
     if (collection_has_values(from[0]))
         next = piece_check(next, end, &said->value);
     if (next == NULL || !collection_may_hold(from[0], said->value))
@@ -768,6 +775,22 @@ static bool may_be_one(const uint8_t *from, size_t len)
 {
     return len > PACKED_MAX && len <= SIZE_MAX_OF_IMAGE && len % 4 == 0 && collection_is_kind(from[0]) &&
            collection_is_hashed(from) && from[1] <= COLLECTION_FLAGS;
+}
+
+bool hashed_read(struct slice bytes, uint32_t most, collection_visitor *visit, void *arg)
+{
+    uint32_t at = 0, count;
+    struct said said;
+    int more;
+
+    if (!may_be_one(bytes.data, bytes.len))
+        return false;
+    if ((count = look(bytes.data, offsetof(struct hashed, count))) == 0 || count > most)
+        return false;
+    for (; (more = next_said(bytes.data, bytes.len, &at, &said)) > 0; count--)
+        if (count == 0 || !visit(arg, said.member, said.value, said.moment))
+            return false;
+    return more == 0 && count == 0;
 }
 
 /* Returns how much of the heap the buckets for `count` members need. */

@@ -20,8 +20,6 @@
 #ifndef CORRAL_HASHED_H
 #define CORRAL_HASHED_H
 
-#include <math.h>
-
 #include "server/collection/collection.h"
 #include "server/collection/heap.h"
 
@@ -45,15 +43,13 @@ size_t hashed_size(enum collection_kind kind, size_t entry_bytes, size_t count);
 /* Writes an empty collection with `size` bytes. `image` must be a multiple of 8. */
 void hashed_make(uint8_t *image, size_t size, enum collection_kind kind, uint8_t flags, uint64_t seed);
 
-enum hashed_set { HASHED_NEW, HASHED_KNOWN, HASHED_FULL };
-/* Adds or changes a member. HASHED_FULL means that nothing has changed: make the image longer, to at least
- * hashed_wants(). */
-enum hashed_set hashed_set(uint8_t *image, struct slice member, struct slice value);
+/* Adds or changes a member. COLLECTION_FULL means that nothing has changed: make the image longer, to at
+ * least hashed_wants(). */
+enum collection_set hashed_set(uint8_t *image, struct slice member, struct slice value);
 /* Like hashed_set(), for a field of a hash that expires at `moment`, a time in milliseconds. With
- * HASHED_NEVER, the field does not expire. */
-#define HASHED_NEVER ((double)INFINITY)
+ * COLLECTION_NEVER, the field does not expire. */
 enum { HASHED_MOMENT_COST = 24 }; /* the most bytes that a time of expiry needs */
-enum hashed_set hashed_set_until(uint8_t *image, struct slice member, struct slice value, double moment);
+enum collection_set hashed_set_until(uint8_t *image, struct slice member, struct slice value, double moment);
 bool hashed_remove(uint8_t *image, struct slice member);
 
 /* These functions fill a new image at once. No member may be removed or replaced meanwhile, so that the
@@ -68,6 +64,8 @@ bool hashed_append(uint8_t *image, struct slice member, struct slice value, doub
 size_t hashed_index_wants(const uint8_t *image);
 bool hashed_index(uint8_t *image, uint32_t *at);
 bool hashed_order_all(uint8_t *image);
+/* Like hashed_order_all(), but slower. It needs no memory, so it cannot fail. */
+void hashed_order_each(uint8_t *image);
 
 /* Returns an image length that is enough to add this member. It is always longer than the current length.
  * Returns 0 if this exceeds the limit. */
@@ -87,6 +85,9 @@ void hashed_lengthen(uint8_t *image, size_t size);
 /* Call this after `gone` members were removed at once. It moves entries together, so that free memory becomes
  * contiguous. This takes about as long as removing the members did. */
 void hashed_gather(uint8_t *image, uint32_t gone);
+/* Moves all entries together. Returns the least length to which the image can be cut then, which may be more
+ * than it has. */
+size_t hashed_gather_all(uint8_t *image);
 /* Returns a shorter length to which the image can be cut now, or 0 if this is not worth the effort. */
 size_t hashed_could_be(const uint8_t *image);
 void hashed_shorten(uint8_t *image, size_t size);
@@ -94,19 +95,19 @@ void hashed_shorten(uint8_t *image, size_t size);
 /* See collection_scrub(). */
 void hashed_scrub(uint8_t *image);
 
-/* Returns true if so few members are left that the collection should become a small one again (packed.h). */
+/* Returns true if so few members are left that the collection should become a small one again (dense.h). */
 bool hashed_is_small(const uint8_t *image);
 
 uint32_t hashed_count(const uint8_t *image);
 uint64_t hashed_seed(const uint8_t *image);
 uint32_t hashed_order(const uint8_t *image);
-bool hashed_find(const uint8_t *image, struct slice member, struct slice *value);
 /* Prefetch the entry of a member, so that a later call finds it without waiting for memory. hashed_load()
  * does the first step. Each call of hashed_load_next() does one more, and gets the result of the step before.
  * Between two steps, do something else, for example a step for another member. */
 uint32_t hashed_load(const uint8_t *image, struct slice member);
 uint32_t hashed_load_next(const uint8_t *image, uint32_t next);
-/* Works like collection_next(). Most members come in the order in which they were added. */
+/* Returns the next member. Set *at to 0 before the first call. Most members come in the order in which they
+ * were added. */
 bool hashed_next(const uint8_t *image, uint32_t *at, struct slice *member, struct slice *value);
 /* Returns a random member. Each member has the same probability. The result is a number that identifies the
  * member. There must be at least one member. */
@@ -115,13 +116,14 @@ uint32_t hashed_any(const uint8_t *image, uint64_t *rng, struct slice *member, s
 /* Visits some members, like redis's SCAN. The cursor is 0 at the beginning and at the end. A member that
  * exists during the whole scan is visited at least once, even if the image changes between the calls. If it
  * has got another seed, the scan begins again; one of 8191 such changes goes unnoticed. */
+enum { HASHED_POSITION_BITS = 18 }; /* the lowest bits of a cursor. They are 0 only if the cursor is */
 uint64_t hashed_scan(const uint8_t *image, uint64_t cursor,
                      void (*visit)(void *arg, struct slice member, struct slice value), void *arg);
 
 /* These functions also see fields that have expired, until they are removed. hashed_moment() returns the time
- * of expiry of the field that hashed_next() has just found with `at`. hashed_find_until() finds one field.
- * hashed_overdue() returns the number of expired fields. hashed_next_due() returns when the next field
- * expires, and which one it is. */
+ * of expiry of the field that hashed_next() has just found with `at`. hashed_find_until() works like
+ * collection_find_until(). hashed_overdue() returns the number of expired fields. hashed_next_due() returns
+ * when the next field expires, and which one it is. */
 double hashed_moment(const uint8_t *image, uint32_t at);
 bool hashed_find_until(const uint8_t *image, struct slice member, struct slice *value, double *moment);
 uint32_t hashed_overdue(const uint8_t *image, double now);
@@ -135,6 +137,9 @@ void hashed_shift_moments(uint8_t *image, double ms);
 size_t hashed_size_of(const uint8_t *from, size_t len);
 bool hashed_take_over(uint8_t *to, size_t size, const uint8_t *from, size_t len, double ahead,
                       struct spent_pages *spent);
+
+/* Like packed_read(). Also returns false if there are more than `most` members. */
+bool hashed_read(struct slice bytes, uint32_t most, collection_visitor *visit, void *arg);
 
 void hashed_check(const uint8_t *image);
 

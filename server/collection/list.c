@@ -1,7 +1,6 @@
 #include "server/collection/list.h"
 
 #include "server/collection/chain.h"
-#include "server/collection/packed.h"
 
 /* ---- reading ---- */
 
@@ -148,7 +147,8 @@ struct list_place list_place_before(const uint8_t *image, size_t len, uint32_t n
 
 size_t list_make(uint8_t *run)
 {
-    return packed_make(run, COLLECTION_LIST);
+    memcpy(run, &(struct collection_head){.kind = COLLECTION_LIST}, PACKED_HEAD);
+    return PACKED_HEAD;
 }
 
 static void count_more(uint8_t *run, int more)

@@ -25,6 +25,7 @@ uint32_t order_move(uint8_t *image, uint32_t root, uint32_t piece, double score)
 struct order_entry {
     double score;
     uint32_t piece;
+    uint8_t tag; /* for the caller */
 };
 /* Sorts by the scores, and then by the members, whose bytes (entry.h) begin at base + piece. `spare` has room
  * for half of the entries. If they are in order already, this takes linear time. */

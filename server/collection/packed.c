@@ -1,196 +1,128 @@
 #include "server/collection/packed.h"
 
-#include "server/collection/hashed.h"
-#include "server/collection/field_ttls.h"
-#include "server/collection/order.h"
-#include "server/collection/packed_member.h"
+#include "server/collection/entry.h"
 #include "server/collection/sorted.h"
 
-size_t packed_make(uint8_t *run, enum collection_kind kind)
-{
-    struct collection_head head = {.kind = (uint8_t)kind};
+enum { VALUE_HALF = 253, VALUE_WIDE = 254, DIGITS = 20 };
 
-    memcpy(run, &head, sizeof head);
-    return sizeof head;
+/* ---- writing ---- */
+
+void packed_begin(struct packed_writer *w, uint8_t *run, enum collection_kind kind, uint8_t flags)
+{
+    w->run = run;
+    w->len = PACKED_HEAD;
+    w->head = (struct collection_head){.kind = (uint8_t)kind, .flags = flags & COLLECTION_ENCODING};
 }
 
-/* Finds the entry of a member and the first byte behind it. Returns NULL if the member does not exist. */
-static uint8_t *find(uint8_t *run, size_t len, struct slice member, uint8_t **behind)
+/* Writes the first bytes of a field's value, and returns their number. Shortens *value to the rest. */
+static size_t code_of(struct slice *value, uint8_t code[1 + sizeof(int64_t)])
 {
-    const uint8_t *end = run + len;
-
-    for (uint8_t *at = run + PACKED_HEAD; at < end; at = *behind) {
-        struct slice m, v;
-
-        *behind = run + (member_get(at, &m, &v, run[0]) - run);
-        if (member_is(m, member))
-            return at;
-    }
-    return NULL;
-}
-
-/* Returns the position for a new member. */
-static uint8_t *place_for(uint8_t *run, size_t len, struct slice member, struct slice value)
-{
-    struct sorted_place place = {.by = SORTED_BY_BOTH, .member = member};
-    const uint8_t *at = run + PACKED_HEAD, *next;
-    bool is_sorted = run[0] == COLLECTION_SORTED;
-    int64_t ignored;
-    struct slice m, v;
-
-    if (is_sorted)
-        place.score = score_of(value);
-    else if (!collection_is_ordered(run) || !slice_to_i64(member, &ignored))
-        return run + len;
-    for (; at < run + len; at = next) {
-        next = entry_get(at, &m, &v, is_sorted);
-        if (is_sorted ? !sorted_is_before(m, v, &place) : collection_compare_integers(member, m) < 0)
-            break;
-    }
-    return run + (at - run);
-}
-
-enum packed_set packed_set(uint8_t *run, size_t *len, struct slice member, struct slice value)
-{
-    struct collection_head head = collection_head(run);
-    bool has_values = collection_has_values(head.kind);
     int64_t number;
-    struct slice short_value = head.kind == COLLECTION_HASH ? value_shorten(value, &number) : value;
-    size_t size = member_size(member, short_value, head.kind);
-    uint8_t *behind, *at = find(run, *len, member, &behind);
-    size_t old = at != NULL ? (size_t)(behind - at) : 0;
-    bool is_known = at != NULL;
 
-    if (at != NULL && !has_values)
-        return PACKED_KNOWN;
-    if (*len - old + size > PACKED_MAX || (at == NULL && head.packed_count == PACKED_COUNT_MAX))
-        return PACKED_FULL;
-    if (is_known && head.kind == COLLECTION_SORTED) { /* the new score can change the position */
-        memmove(at, behind, (size_t)(run + *len - behind));
-        *len -= old;
-        old = 0;
-        at = NULL;
+    if (value->len > sizeof(int32_t) && value->data[0] <= '9' && slice_to_i64(*value, &number)) {
+        unsigned width = number == (int32_t)number ? sizeof(int32_t) : sizeof(int64_t);
+
+        code[0] = width == sizeof(int32_t) ? VALUE_HALF : VALUE_WIDE;
+        number_put(code + 1, (uint64_t)number, sizeof number);
+        value->len = 0;
+        return 1 + width;
     }
-    if (at == NULL)
-        at = behind = place_for(run, *len, member, value);
-    if (size != old)
-        memmove(at + size, behind, (size_t)(run + *len - behind));
-    member_put(at, member, short_value, head.kind);
-    *len += size - old;
-    head.packed_count = (uint16_t)(head.packed_count + !is_known);
-    head.flags = collection_flags_with(&head, member, value, head.packed_count);
-    memcpy(run, &head, sizeof head);
-    return is_known ? PACKED_KNOWN : PACKED_NEW;
+    code[0] = value->len < VALUE_HALF ? (uint8_t)value->len : PIECE_LONG;
+    number_put(code + 1, value->len, sizeof(uint32_t));
+    return value->len < VALUE_HALF ? 1 : 1 + sizeof(uint32_t);
 }
 
-bool packed_remove(uint8_t *run, size_t *len, struct slice member)
+bool packed_add(struct packed_writer *w, struct slice member, struct slice value, double moment)
 {
-    struct collection_head head = collection_head(run);
-    uint8_t *behind, *at = find(run, *len, member, &behind);
+    uint8_t code[1 + sizeof(int64_t)] = {sizeof(double)}, *to = w->run + w->len;
+    uint8_t flags = w->head.flags | (moment != COLLECTION_NEVER ? COLLECTION_TIMED : 0);
+    size_t code_len = w->head.kind == COLLECTION_SORTED, count = w->head.packed_count + 1u, size;
 
-    if (at == NULL)
+    if (w->head.kind == COLLECTION_HASH)
+        code_len = code_of(&value, code);
+    else if (w->head.kind == COLLECTION_SET)
+        value.len = 0;
+    size = piece_size(member.len) + code_len + value.len;
+    if (count > PACKED_COUNT_MAX ||
+        w->len + size + (flags & COLLECTION_TIMED ? count * sizeof moment : 0) > PACKED_MAX)
         return false;
-    memmove(at, behind, (size_t)(run + *len - behind));
-    *len -= (size_t)(behind - at);
-    head.packed_count--;
-    memcpy(run, &head, sizeof head);
+    to = mempcpy(piece_put(to, member), code, code_len);
+    if (value.len > 0)
+        memcpy(to, value.data, value.len);
+    w->len += size;
+    w->moments[w->head.packed_count++] = moment;
+    w->head.flags = flags;
     return true;
 }
 
-bool packed_append(uint8_t *run, size_t *len, struct slice member, struct slice value)
+static size_t moments_size(struct collection_head head)
 {
-    struct collection_head head = collection_head(run);
+    return head.flags & COLLECTION_TIMED ? head.packed_count * sizeof(double) : 0;
+}
+
+size_t packed_end(struct packed_writer *w)
+{
+    memcpy(w->run, &w->head, sizeof w->head);
+    memcpy(w->run + w->len, w->moments, moments_size(w->head));
+    return w->len + moments_size(w->head);
+}
+
+/* ---- reading ---- */
+
+/* Works like piece_check(), for the value of a field. */
+static const uint8_t *value_check(const uint8_t *at, const uint8_t *end, struct slice *value,
+                                  uint8_t digits[DIGITS])
+{
+    unsigned width = at == NULL || at == end ? 0 : *at == VALUE_HALF ? 4 : *at == VALUE_WIDE ? 8 : 0;
     int64_t number;
-    struct slice short_value = head.kind == COLLECTION_HASH ? value_shorten(value, &number) : value;
-    size_t size = member_size(member, short_value, head.kind);
 
-    if (*len + size > PACKED_MAX || head.packed_count == PACKED_COUNT_MAX)
-        return false;
-    member_put(run + *len, member, short_value, head.kind);
-    *len += size;
-    head.flags = collection_flags_with(&head, member, value, ++head.packed_count);
-    memcpy(run, &head, sizeof head);
-    return true;
+    if (width == 0)
+        return piece_check_from(at, end, VALUE_HALF, value);
+    if ((size_t)(end - at) <= width)
+        return NULL;
+    number = width == 4 ? (int32_t)number_get(at + 1, 4) : (int64_t)number_get(at + 1, 8);
+    *value = (struct slice){digits, i64_to_text(digits, number)};
+    return at + 1 + width;
 }
 
-void packed_sort(uint8_t *run, uint32_t count)
+static bool is_valid_head(struct collection_head head, size_t len)
 {
-    struct order_entry entries[PACKED_COUNT_MAX], spare[PACKED_COUNT_MAX / 2];
-    bool has_scores = run[0] == COLLECTION_SORTED;
-    uint8_t unsorted[PACKED_MAX], *to = run + PACKED_HEAD;
-    const uint8_t *at = to;
-    struct slice member, value;
-
-    if (count < 2)
-        return;
-    for (uint32_t i = 0; i < count; i++) {
-        entries[i].piece = (uint32_t)(at - run);
-        at = entry_get(at, &member, &value, has_scores);
-        entries[i].score = has_scores ? score_of(value) : order_score_of_integer(member);
-    }
-    order_sort(entries, count, spare, run, has_scores ? order_compare_bytes : collection_compare_integers);
-    memcpy(unsorted, run, (size_t)(at - run));
-    for (uint32_t i = 0; i < count; i++) {
-        size_t size;
-
-        at = unsorted + entries[i].piece;
-        size = (size_t)(entry_get(at, &member, &value, has_scores) - at);
-        memcpy(to, at, size);
-        to += size;
-    }
+    return collection_is_kind(head.kind) && (head.flags & ~(COLLECTION_ENCODING | COLLECTION_TIMED)) == 0 &&
+           (head.kind == COLLECTION_HASH || !(head.flags & COLLECTION_TIMED)) && head.packed_count > 0 &&
+           head.packed_count <= PACKED_COUNT_MAX && PACKED_HEAD + moments_size(head) < len;
 }
 
-size_t packed_from_hashed(uint8_t *run, const uint8_t *image)
+bool packed_read(struct slice bytes, collection_visitor *visit, void *arg)
 {
-    size_t len = packed_make(run, image[0]);
-    struct slice member, value;
-    uint32_t at = 0;
-
-    run[1] = image[1] & (uint8_t) ~(COLLECTION_HASHED | COLLECTION_TIMED);
-    while (hashed_next(image, &at, &member, &value))
-        packed_set(run, &len, member, value);
-    return len;
-}
-
-static bool is_twice(const uint8_t *run, const uint8_t *until, struct slice member)
-{
-    struct slice m, v;
-
-    for (const uint8_t *at = run + PACKED_HEAD; at < until;) {
-        at = member_get(at, &m, &v, run[0]);
-        if (slice_equals(m, member))
-            return true;
-    }
-    return false;
-}
-
-bool packed_is_valid(const uint8_t *run, size_t len)
-{
-    struct collection_head head;
     struct sorted_place last = {.by = SORTED_BY_NOTHING};
-    struct slice member, value;
-    uint32_t count = 0;
-    bool has_values;
+    struct slice member, value = {bytes.data, 0};
+    struct collection_head head;
+    const uint8_t *at, *end;
+    uint8_t digits[DIGITS];
 
-    if (len <= PACKED_HEAD || len > PACKED_MAX)
+    if (bytes.len <= PACKED_HEAD || bytes.len > PACKED_MAX ||
+        !is_valid_head(head = collection_head(bytes.data), bytes.len))
         return false;
-    head = collection_head(run);
-    if (!collection_is_kind(head.kind) || (head.flags & COLLECTION_HASHED) || head.flags > COLLECTION_FLAGS ||
-        head.packed_count > PACKED_COUNT_MAX || (len = moments_check(run, len)) == 0)
-        return false;
-    has_values = collection_has_values(head.kind);
-    for (const uint8_t *at = run + PACKED_HEAD, *next; at < run + len; at = next, count++) {
-        next = piece_check(at, run + len, &member);
-        if (has_values)
-            next = head.kind == COLLECTION_HASH ? value_check(next, run + len, &value)
-                                                : piece_check(next, run + len, &value);
-        if (next == NULL || count == head.packed_count || is_twice(run, at, member))
+    at = bytes.data + PACKED_HEAD;
+    end = bytes.data + bytes.len - moments_size(head);
+    for (uint32_t i = 0; i < head.packed_count; i++) {
+        double moment = COLLECTION_NEVER;
+
+        at = piece_check(at, end, &member);
+        if (collection_has_values(head.kind))
+            at = head.kind == COLLECTION_HASH ? value_check(at, end, &value, digits)
+                                              : piece_check(at, end, &value);
+        if (head.flags & COLLECTION_TIMED)
+            memcpy(&moment, end + i * sizeof moment, sizeof moment);
+        if (at == NULL || !collection_may_hold(head.kind, value) || !(moment > -COLLECTION_NEVER))
             return false;
         if (head.kind == COLLECTION_SORTED) {
-            if (!collection_may_hold(head.kind, value) || sorted_is_before(member, value, &last))
+            if (sorted_is_before(member, value, &last))
                 return false;
             last = (struct sorted_place){.by = SORTED_BY_BOTH, .score = score_of(value), .member = member};
         }
+        if (!visit(arg, member, value, moment))
+            return false;
     }
-    return count == head.packed_count;
+    return at == end;
 }

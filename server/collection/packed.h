@@ -1,35 +1,35 @@
-/* packed.h - a small collection: a head of 4 bytes, and the members one after the other (entry.h). They are
- * in the order in which they were added, or in the order of sorted.h. A search reads all members before the
- * one that it wants, so there are only few of them. */
+/* packed.h - the form in which a small hash, set or sorted set is sent and saved (portable.h).
+ *
+ *   head | entries | only with COLLECTION_TIMED: the time of expiry (8) of each field, in the same order
+ *
+ * The entries are those of entry.h, in the order of sorted.h if they have scores. But the value of a field is
+ * a number if this is shorter than its text:
+ *
+ *   length below 253 | bytes        253 | number (4)        254 | number (8)        255 | length (4) | bytes
+ */
 #ifndef CORRAL_PACKED_H
 #define CORRAL_PACKED_H
 
 #include "server/collection/collection.h"
 
-enum { PACKED_HEAD = sizeof(struct collection_head), PACKED_COUNT_MAX = 128 };
+enum { PACKED_COUNT_MAX = 128 };
 
-/* Writes an empty collection and returns its length. */
-size_t packed_make(uint8_t *run, enum collection_kind kind);
+struct packed_writer {
+    uint8_t *run;
+    size_t len;
+    struct collection_head head;
+    double moments[PACKED_COUNT_MAX];
+};
 
-/* These two functions change a collection in place, and update *len. The buffer has PACKED_MAX bytes. An
- * existing member keeps its position unless its score changes. PACKED_FULL means that nothing has changed,
- * and that the collection must become a large one (hashed.h). */
-enum packed_set { PACKED_NEW, PACKED_KNOWN, PACKED_FULL };
-enum packed_set packed_set(uint8_t *run, size_t *len, struct slice member, struct slice value);
-/* Returns false if the member does not exist. */
-bool packed_remove(uint8_t *run, size_t *len, struct slice member);
+/* `run` has PACKED_MAX bytes. The collection takes over the flags that describe the encoding. */
+void packed_begin(struct packed_writer *w, uint8_t *run, enum collection_kind kind, uint8_t flags);
+/* Adds a new member at the end. Returns false if there is no room. */
+bool packed_add(struct packed_writer *w, struct slice member, struct slice value, double moment);
+/* Returns the length. */
+size_t packed_end(struct packed_writer *w);
 
-/* For filling a collection at once. packed_append() adds a new member at the end, even if it belongs
- * elsewhere, and returns false if there is no room. packed_sort() then puts the first `count` members in
- * order. In a set, these must be integers. */
-bool packed_append(uint8_t *run, size_t *len, struct slice member, struct slice value);
-void packed_sort(uint8_t *run, uint32_t count);
-
-/* Writes all members of a large collection into a small one, and returns its length. hashed_is_small() must
- * have returned true. */
-size_t packed_from_hashed(uint8_t *run, const uint8_t *image);
-
-/* Returns true if these untrusted bytes are a small collection without duplicate members. */
-bool packed_is_valid(const uint8_t *run, size_t len);
+/* Calls `visit` for each member in untrusted bytes. Returns false if they are invalid, or if `visit` returns
+ * false. It does not look for duplicate members. */
+bool packed_read(struct slice bytes, collection_visitor *visit, void *arg);
 
 #endif

@@ -1,12 +1,12 @@
 /* sorted.h - a sorted set: members with scores, ordered by score and then by their bytes.
  *
- * The score is the value of a member: the 8 bytes of a double, never NaN. In a small set, the members are
- * stored in order. A large set has a tree besides the index (order.h). All functions use ranks, which count
+ * The score is the value of a member: the 8 bytes of a double, never NaN. In a dense set, the members are
+ * stored in order. Any other set has a tree besides the index (order.h). All functions use ranks, which count
  * from 0. For a range of scores, callers first find the ranks at which it begins and ends. */
 #ifndef CORRAL_SORTED_H
 #define CORRAL_SORTED_H
 
-#include "server/collection/collection.h"
+#include "server/collection/dense.h"
 
 static inline double score_of(struct slice value)
 {
@@ -43,19 +43,24 @@ static inline bool sorted_is_before(struct slice member, struct slice value, con
 }
 
 /* Returns how many members are before this place. For the place of a member, this is its rank. */
-uint32_t sorted_before(const uint8_t *image, size_t len, const struct sorted_place *place);
+uint32_t sorted_before(const uint8_t *image, const struct sorted_place *place);
 
-/* Reads the members from a rank on, forwards or backwards. The image must not change between the calls. */
-enum { SORTED_TRAIL = 128 };
+/* Reads the members from a rank on, forwards or backwards. The image must not change between the calls.
+ * A score is valid until the next call for this walk. */
+enum { SORTED_TRAIL = 64 };
 struct sorted_walk {
     const uint8_t *image;
     bool back;
     uint32_t ahead; /* number of places in `trail`. The last one is the next member */
-    uint32_t trail[SORTED_TRAIL];
+    union {
+        uint32_t trail[SORTED_TRAIL];
+        struct dense_walk dense;
+    };
 };
-void sorted_walk_begin(struct sorted_walk *walk, const uint8_t *image, size_t len, uint32_t rank, bool back);
+void sorted_walk_begin(struct sorted_walk *walk, const uint8_t *image, uint32_t rank, bool back);
 bool sorted_walk_next(struct sorted_walk *walk, struct slice *member, struct slice *value);
-/* Finds the member with this rank. Returns false if there are not so many members. */
-bool sorted_at(const uint8_t *image, size_t len, uint32_t rank, struct slice *member, struct slice *value);
+/* Finds the member with this rank. Returns false if there are not so many members. The results are valid
+ * until this thread calls it again. */
+bool sorted_at(const uint8_t *image, uint32_t rank, struct slice *member, struct slice *value);
 
 #endif

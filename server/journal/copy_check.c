@@ -100,9 +100,8 @@ static bool lasts(instant expires, instant now)
 /* A hash may also end because all its fields expire. */
 static bool is_counted(uint8_t state, struct slice value, instant expires, instant now)
 {
-    return lasts(expires, now) &&
-           !(state_is_collection(state) &&
-             collection_is_spent(value.data, value.len, (double)(now.ms + EXPIRES_SOON_MS)));
+    return lasts(expires, now) && !(state_is_collection(state) &&
+                                    collection_is_spent(value.data, (double)(now.ms + EXPIRES_SOON_MS)));
 }
 
 static void compare_item(void *arg, struct store_edit *kept)

@@ -3,7 +3,7 @@
 #include <xxhash.h>
 
 #include "server/collection/list.h"
-#include "server/collection/field_ttls.h"
+#include "server/collection/member_walk.h"
 #include "server/collection/stream_group.h"
 
 static uint64_t with_bytes(uint64_t digest, const void *bytes, size_t len)
@@ -22,25 +22,14 @@ static uint64_t with_number(uint64_t digest, uint64_t number)
 }
 
 /* A sum, because the order of the members depends on the layout. */
-static uint64_t of_members(struct slice value, double now)
+static uint64_t of_members(const uint8_t *image, double now)
 {
-    bool is_timed = value.data[1] & COLLECTION_TIMED, is_hashed = collection_is_hashed(value.data);
-    alignas(8) uint8_t run[PACKED_MAX];
-    double moments[PACKED_COUNT_MAX] = {0};
-    struct slice member, its;
+    struct slice member, value;
+    struct members m;
     uint64_t sum = 0;
-    uint32_t at = 0;
 
-    if (is_timed && !is_hashed) {
-        memcpy(run, value.data, value.len);
-        value = (struct slice){run, moments_part(run, value.len, moments)};
-    }
-    for (uint32_t i = 0; collection_next(value.data, value.len, &at, &member, &its); i++) {
-        double moment = !is_timed ? HASHED_NEVER : is_hashed ? hashed_moment(value.data, at) : moments[i];
-
-        if (moment > now)
-            sum += with_bytes(with_text(with_text(0, member), its), &moment, sizeof moment);
-    }
+    for (members_begin(&m, image, now); members_next(&m, &member, &value);)
+        sum += with_bytes(with_text(with_text(0, member), value), &m.moment, sizeof m.moment);
     return sum;
 }
 
@@ -105,7 +94,7 @@ static uint64_t of_collection(struct slice value, instant now)
         value.data = memcpy(run, value.data, value.len);
     if (value.data[0] == COLLECTION_STREAM)
         return of_stream(value.data);
-    return value.data[0] == COLLECTION_LIST ? of_list(value) : of_members(value, (double)now.ms);
+    return value.data[0] == COLLECTION_LIST ? of_list(value) : of_members(value.data, (double)now.ms);
 }
 
 uint64_t digest_of_item(struct store_edit *e, instant now)

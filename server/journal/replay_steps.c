@@ -33,7 +33,7 @@ static enum applied foreign(uint64_t kind)
 static enum applied set_member(struct writing *w, bool is_timed, instant time, struct record_in *in)
 {
     struct slice member = record_text(in), value = record_text(in);
-    double moment = HASHED_NEVER;
+    double moment = COLLECTION_NEVER;
 
     if (is_timed) {
         int64_t left_ms = record_signed(in);

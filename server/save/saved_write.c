@@ -18,8 +18,8 @@
 #include "server/base/log.h"
 #include "server/base/process/file_beside.h"
 #include "server/base/process/supervisor.h"
-#include "server/collection/collection.h"
-#include "server/collection/hashed.h"
+#include "server/collection/portable.h"
+#include "server/collection/portable.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/handover/handover.h"
 #include "server/nodes/handover/watermark.h"
@@ -222,7 +222,7 @@ static struct wire_item wire_item_of_item(const struct writing *w, const struct 
     memcpy(p.tags.tags, item->tags, item->tags_len * sizeof p.tags.tags[0]);
     if (p.timed)
         p.left_ms = since(item->expires, w->now).ms;
-    if (state_is_collection(p.state) && collection_next_due(p.value.data, p.value.len) != HASHED_NEVER)
+    if (state_is_collection(p.state) && collection_next_due(p.value.data) != COLLECTION_NEVER)
         p.clock_ms = w->now.ms;
     if (p.leased) {
         int64_t ago = since(w->steady, item->herd.granted).ms;
@@ -260,42 +260,28 @@ static bool is_in_pass(const struct writing *w, const struct scan_item *item)
 
 /* No client can use the hash any more, so a large one is changed in place. A copy might not fit into memory.
  */
-static struct slice without_expired(struct slice image, instant now, uint8_t run[PACKED_MAX])
+static struct slice without_expired(struct slice image, instant now)
 {
     uint8_t *bytes = (uint8_t *)(uintptr_t)image.data;
 
-    if (collection_next_due(image.data, image.len) > (double)now.ms)
+    if (collection_next_due(image.data) > (double)now.ms)
         return image;
-    if (image.len <= PACKED_MAX)
-        bytes = memcpy(run, image.data, image.len);
     return (struct slice){bytes, collection_drop_expired(bytes, image.len, (double)now.ms)};
 }
 
-/* Called while a shard is locked. No other thread needs the shard any more. */
-static void save_item(void *arg, const struct scan_item *item)
+static void leave_out_for_memory(struct writing *w)
 {
-    struct writing *w = arg;
+    w->why_left_out = strerror(ENOMEM);
+    w->left_out++;
+}
+
+static void put_item(struct writing *w, const struct scan_item *item, struct wire_item p)
+{
     enum saved_kind kind = item->fetched ? SAVED_USED : SAVED_UNUSED;
     struct pile *h = &w->piles[kind];
-    alignas(8) uint8_t run[PACKED_MAX];
-    struct wire_item p, age;
+    struct wire_item age;
     size_t size, age_size;
 
-    if (w->why != NULL || w->database[item->db] < 0 || !is_in_pass(w, item) ||
-        !is_ours(w, item->db, item->key) || is_in_journal(w, item))
-        return;
-    if (w->is_full && w->pass != PASS_KEPT) {
-        w->left_out++;
-        return;
-    }
-    p = wire_item_of_item(w, item);
-    if (p.timed && p.left_ms + (int64_t)p.grace_ms <= 0)
-        return;
-    if (state_is_collection(p.state)) {
-        if (collection_is_spent(p.value.data, p.value.len, (double)w->now.ms))
-            return;
-        p.value = collection_scrub(without_expired(p.value, w->now, run), run);
-    }
     size = wire_item_size(&p);
     age =
         (struct wire_item){.key = p.key, .db = p.db, .age_ms = wire_item_age_at(scan_created(item), w->now)};
@@ -305,8 +291,7 @@ static void save_item(void *arg, const struct scan_item *item)
     if (w->why != NULL)
         return;
     if (h->data == NULL && (h->data = malloc(2 * CHUNK_BYTES)) == NULL) {
-        w->why_left_out = strerror(ENOMEM);
-        w->left_out++;
+        leave_out_for_memory(w);
         return;
     }
     h->items++;
@@ -322,6 +307,44 @@ static void save_item(void *arg, const struct scan_item *item)
     h->value_at = (size_t)(wire_item_put_head(h->data, &p) - h->data);
     h->len = (size_t)(wire_item_put_tail(h->data + h->value_at, &p) - h->data);
     put_chunk(w, kind);
+}
+
+static void put_collection(struct writing *w, const struct scan_item *item, struct wire_item p)
+{
+    struct portable portable;
+
+    if (collection_is_spent(p.value.data, (double)w->now.ms))
+        return;
+    if (!collection_is_dense(p.value.data)) {
+        p.value = collection_scrub(without_expired(p.value, w->now), portable.run);
+        put_item(w, item, p);
+    } else if (portable_of(&portable, p.value.data, store_key(w->server->store, item->key).hash,
+                           (double)w->now.ms)) {
+        p.value = portable.bytes;
+        put_item(w, item, p);
+        portable_free(&portable);
+    } else {
+        leave_out_for_memory(w);
+    }
+}
+
+/* Called while a shard is locked. No other thread needs the shard any more. */
+static void save_item(void *arg, const struct scan_item *item)
+{
+    struct writing *w = arg;
+    struct wire_item p;
+
+    if (w->why != NULL || w->database[item->db] < 0 || !is_in_pass(w, item) ||
+        !is_ours(w, item->db, item->key) || is_in_journal(w, item))
+        return;
+    if (w->is_full && w->pass != PASS_KEPT) {
+        w->left_out++;
+        return;
+    }
+    p = wire_item_of_item(w, item);
+    if (p.timed && p.left_ms + (int64_t)p.grace_ms <= 0)
+        return;
+    (state_is_collection(p.state) ? put_collection : put_item)(w, item, p);
 }
 
 /* ---- the whole file ---- */

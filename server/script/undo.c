@@ -136,19 +136,6 @@ static bool is_saved(const struct saved *s, const struct key *key)
     return false;
 }
 
-static bool copy_pinned_value(struct carried *c)
-{
-    struct wire_item *item = &c->wire_item;
-
-    if (item->backing == NULL)
-        return true;
-    if ((c->copy = malloc(item->value.len + 1)) == NULL)
-        return false;
-    item->value.data = memcpy(c->copy, item->value.data, item->value.len);
-    blob_unpin(&item->backing);
-    return true;
-}
-
 /* A pin is enough for a value that is replaced. If a condition spares it, later writers copy it first, except
  * for those of filters. */
 static bool save_item(const struct saving *s, struct store_edit *edit, struct saved *saved)
@@ -157,7 +144,7 @@ static bool save_item(const struct saving *s, struct store_edit *edit, struct sa
 
     return (pins || may_copy(s, store_edit_value(edit).len)) &&
            (saved->has_item = wire_item_carry(edit, (span){0}, &saved->item)) &&
-           (pins || copy_pinned_value(&saved->item));
+           (pins || edit->blob == NULL || edit->packed || wire_item_unshare(&saved->item));
 }
 
 static void save_key(void *arg, struct slice name)

@@ -1,17 +1,16 @@
 /* fuzz_collection.c - the bytes of a hash or set from another node are refused, or become a valid collection
  * that can be changed and sent on. */
-#include "server/collection/hashed.h"
-#include "server/collection/field_ttls.h"
-#include "tests/fuzz/target.h"
+#include "tests/fuzz/collection_checks.h"
 
-static void use(uint8_t *image, size_t len)
+static void use(const uint8_t *image)
 {
-    (void)collection_next_due(image, len);
-    uint32_t count = collection_count(image), at = 0, seen = 0;
+    uint32_t count = collection_count(image), seen = 0;
     struct slice member, value, found;
+    struct members m;
 
-    while (collection_next(image, len, &at, &member, &value)) {
-        HOLDS(collection_find(image, len, member, &found) && slice_equals(found, value));
+    (void)collection_next_due(image);
+    for (members_begin(&m, image, MEMBERS_ALL); members_next(&m, &member, &value);) {
+        HOLDS(collection_find(image, member, &found) && slice_equals(found, value));
         seen++;
     }
     HOLDS(seen == count);
@@ -24,10 +23,11 @@ static void change(uint8_t *image, size_t len)
 {
     struct slice member, value;
     uint8_t score[sizeof(double)];
-    uint32_t at = 0;
+    struct members m;
     uint8_t *copy;
 
-    HOLDS(collection_next(image, len, &at, &member, &value));
+    members_begin(&m, image, MEMBERS_ALL);
+    HOLDS(members_next(&m, &member, &value));
     copy = malloc(member.len + 1);
     if (member.len > 0)
         memcpy(copy, member.data, member.len);
@@ -37,34 +37,27 @@ static void change(uint8_t *image, size_t len)
         value.data = memcpy(score, value.data, sizeof score);
     if (collection_is_hashed(image)) {
         HOLDS(hashed_remove(image, member) && !hashed_remove(image, member));
-        HOLDS(hashed_set(image, member, value) == HASHED_NEW);
+        HOLDS(hashed_set(image, member, value) == COLLECTION_NEW);
         hashed_check(image);
     } else {
-        HOLDS(packed_remove(image, &len, member) && !packed_remove(image, &len, member));
-        HOLDS(packed_set(image, &len, member, value) == PACKED_NEW && packed_is_valid(image, len));
+        HOLDS(dense_remove(image, member) && !dense_remove(image, member));
+        HOLDS(dense_set(image, &len, member, value, COLLECTION_NEVER) != COLLECTION_KNOWN);
+        dense_check(image);
     }
     free(copy);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *in, size_t len)
 {
-    size_t size = collection_arrival_size((struct slice){in, len}), again;
-    double moments[PACKED_COUNT_MAX];
-    uint8_t *image, *copy;
+    size_t size = collection_arrival_size((struct slice){in, len});
+    uint8_t *image;
 
     if (size == 0 || in[0] == COLLECTION_LIST || in[0] == COLLECTION_STREAM) /* fuzz_list.c, fuzz_stream.c */
         return 0;
-    image = malloc(size > PACKED_MAX ? size : PACKED_MAX);
+    image = malloc(size);
     if (collection_arrive(image, size, (struct slice){in, len}, 0)) {
-        again = collection_arrival_size((struct slice){image, size});
-        HOLDS(again > 0);
-        copy = malloc(again);
-        HOLDS(collection_arrive(copy, again, (struct slice){image, size}, 1000));
-        HOLDS(collection_count(copy) == collection_count(image));
-        free(copy);
-        if (!collection_is_hashed(image))
-            size = moments_part(image, size, moments);
-        use(image, size);
+        check_that_it_arrives((struct slice){image, size});
+        use(image);
         change(image, size);
     }
     free(image);

@@ -1,10 +1,10 @@
 /* fuzz_journal.c - any bytes are refused as a frame of the journal, or leave a store whose items are sound.
  * record_split() finds the same records in each frame that is accepted. */
-#include "server/collection/collection.h"
 #include "server/filter/bloom.h"
 #include "server/filter/quotient.h"
 #include "server/journal/record_split.h"
 #include "server/save/saved.h"
+#include "tests/fuzz/collection_checks.h"
 #include "tests/fuzz/target.h"
 
 enum { MEMORY = 16 << 20 };
@@ -16,7 +16,7 @@ static void check_item(void *arg, const struct scan_item *item)
 
     (void)arg;
     if (state_is_collection(item->state))
-        HOLDS(collection_arrival_size(value) > 0);
+        check_that_it_arrives(value);
     if (state_is_filter(item->state))
         HOLDS(bloom_is_valid(value.data, value.len) || quotient_is_valid(value.data, value.len));
 }

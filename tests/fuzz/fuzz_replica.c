@@ -1,11 +1,11 @@
 /* fuzz_replica.c - any bytes are refused as records for a standby, or leave valid items. These are in hidden
  * databases, and only those in the databases for kept keys are kept. */
-#include "server/collection/collection.h"
 #include "server/filter/bloom.h"
 #include "server/filter/quotient.h"
 #include "server/journal/core/record.h"
 #include "server/journal/replay.h"
 #include "server/nodes/locations/move_notes.h"
+#include "tests/fuzz/collection_checks.h"
 #include "tests/fuzz/target.h"
 
 /* The last database of the clients gets no hidden ones, as if none were left. */
@@ -64,7 +64,7 @@ static void check_item(void *has_kept, const struct scan_item *item)
     HOLDS(item->db >= FIRST_KEPT && item->db < FIRST_COPIES + DATABASES);
     *(bool *)has_kept |= item->db < FIRST_COPIES;
     if (state_is_collection(item->state))
-        HOLDS(collection_arrival_size(value) > 0);
+        check_that_it_arrives(value);
     if (state_is_filter(item->state))
         HOLDS(bloom_is_valid(value.data, value.len) || quotient_is_valid(value.data, value.len));
 }

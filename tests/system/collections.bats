@@ -291,6 +291,24 @@ fill_up()
     fill_up HSET HLEN twice
 }
 
+@test "a set is full if its index would not fit into max-item-size" {
+    start_node --max-item-size 16kb
+    is 1024 cli SADD ids $(seq 100001 101024)
+    capture cli SADD ids 1
+    [[ $CAPTURED == *"the collection is full"* ]]
+    is 1024 cli SCARD ids
+}
+
+@test "a thousand ids need three bytes each, and survive a restart" {
+    start_node --save-file "$BATS_TEST_TMPDIR/items"
+    is 1000 cli SADD ids $(seq 100001 101000)
+    [ "$(cli MEMORY USAGE ids)" -lt 3300 ]
+    stop_all
+    start_node --save-file "$BATS_TEST_TMPDIR/items"
+    is "$(seq 100001 101000)" cli SMEMBERS ids
+    [ "$(cli MEMORY USAGE ids)" -lt 3300 ]
+}
+
 # grow_beyond_64mb: makes a hash and a queue of 70 MB each.
 grow_beyond_64mb()
 {

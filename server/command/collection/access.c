@@ -8,8 +8,6 @@
 #include "server/base/spin.h"
 #include "server/core/command.h"
 #include "server/collection/entry.h"
-#include "server/collection/hashed.h"
-#include "server/collection/packed.h"
 #include "server/command/arguments.h"
 #include "server/command/collection/ahead.h"
 #include "server/command/collection/timed.h"
@@ -238,7 +236,7 @@ void writing_begin(struct exec *x, enum collection_kind kind, uint64_t seed, str
     w->image = NULL;
     w->len = 0;
     w->changed = w->timed = false;
-    w->had = 0;
+    w->had_len = w->had = 0;
     w->expired = 0;
     w->status = STORE_OK;
     w->seed = seed;
@@ -318,6 +316,7 @@ bool writing_take(struct writing *w)
     w->len = store_edit_value(&w->edit).len;
     if (w->edit.blob != NULL) {
         w->image = store_edit_bytes(&w->edit);
+        w->had_len = w->len;
         w->had = collection_count(w->image);
         note_length(w->x, w->len);
     } else {
@@ -352,7 +351,7 @@ static size_t largest(const struct exec *x)
  * stop their shard for too long. */
 static size_t room_ahead(const struct writing *w, size_t size)
 {
-    enum { TINY = 32 * 1024, SMALL = 128 * 1024, VERY_LARGE = 64 << 20 };
+    enum { TINY = 128 * 1024, SMALL = 256 * 1024, VERY_LARGE = 64 << 20 };
     size_t most = largest(w->x), room = size * (size < TINY ? 1 : size < SMALL ? 2 : 8);
 
     return room < most && room < VERY_LARGE ? room : most;
@@ -362,6 +361,16 @@ static bool refused(struct writing *w, enum store_status why)
 {
     w->status = why;
     return false;
+}
+
+/* The allocator has four sizes for each power of two, so the bytes up to the next of them cost nothing. */
+static size_t rounded_up(const struct writing *w, size_t size)
+{
+    enum { SIZES = 4, LARGE = 128 * 1024 };
+    size_t all = size + sizeof(struct blob), step = ((size_t)1 << (63 - __builtin_clzll(all))) / SIZES;
+
+    all = (all + step - 1) / step * step - sizeof(struct blob);
+    return size != 0 && all < LARGE && all + STORE_KEY_MAX <= largest(w->x) ? all : size;
 }
 
 bool writing_make(struct writing *w, size_t size)
@@ -375,34 +384,51 @@ bool writing_make(struct writing *w, size_t size)
     return true;
 }
 
-bool writing_make_hashed(struct writing *w, struct slice member, struct slice value)
+bool writing_make_dense(struct writing *w, size_t len)
 {
-    uint32_t count = collection_count(w->run), at = 0;
-    size_t len = w->len,
-           bytes = member.len + value.len + 10 + (w->timed ? (count + 1) * HASHED_MOMENT_COST : 0);
-    struct slice m, v;
-
-    /* some numbers were stored in a short form, and become longer texts again */
-    while (collection_next(w->run, len, &at, &m, &v))
-        bytes += entry_size(m, v, collection_has_values(w->kind));
-    if (!writing_make(w, hashed_size(w->kind, bytes, count + 1)))
-        return false;
-    hashed_make(w->image, w->len, w->kind, w->run[1], w->seed);
+    if (len > PACKED_MAX)
+        return writing_make(w, rounded_up(w, len));
+    w->image = w->run;
+    w->len = len;
     return true;
 }
 
-/* Moves a collection from `run` into a large image with an index, because `run` is full. */
-bool writing_become_hashed(struct writing *w, struct slice member, struct slice value)
+bool writing_make_hashed(struct writing *w, struct dense_walk walk, uint8_t flags, struct slice member,
+                         struct slice value)
 {
-    size_t len = w->len;
-    struct slice m, v;
-    uint32_t at = 0;
+    size_t size = dense_hashed_size(walk, entry_size(member, value, true) + HASHED_MOMENT_COST);
 
-    if (!writing_make_hashed(w, member, value))
+    if (size == 0)
+        return refused(w, STORE_TOO_BIG);
+    if ((w->image == NULL || w->image == w->run) && !writing_make(w, rounded_up(w, size)))
         return false;
-    for (uint32_t i = 0; collection_next(w->run, len, &at, &m, &v); i++)
-        CHECK(hashed_set_until(w->image, m, v, w->timed ? w->moments[i] : HASHED_NEVER) == HASHED_NEW);
+    while (w->len < size || w->len % 4 != 0) /* a step may end at the limit */
+        if (!writing_lengthen(w, ((w->len > size ? w->len : size) + 7) & ~(size_t)7))
+            return false;
+    hashed_make(w->image, w->len, w->kind, flags & COLLECTION_ENCODING, w->seed);
+    while (dense_walk_next(&walk, &member, &value))
+        CHECK(hashed_append(w->image, member, value, dense_walk_moment(&walk)));
     return true;
+}
+
+/* Gives a dense collection an index. A blob stays the same one, so that a later refusal finds the changes of
+ * this request in the stored image, as it does for all other changes in place. */
+static bool become_hashed(struct writing *w, struct slice member, struct slice value)
+{
+    struct blob *copy = blob_new(dense_length(w->image));
+    struct dense_walk walk;
+    uint32_t indexed = 0;
+    bool is_made;
+
+    if (copy == NULL)
+        return refused(w, STORE_NO_SPACE);
+    dense_walk_begin(&walk, memcpy(copy->data, w->image, copy->capacity), 0);
+    if ((is_made = writing_make_hashed(w, walk, copy->data[1], member, value))) {
+        CHECK(hashed_index(w->image, &indexed));
+        hashed_order_each(w->image);
+    }
+    blob_unpin(&copy);
+    return is_made;
 }
 
 /* Logs a warning when a collection has used 7/8 of its maximum size, so that the operator knows it early. A
@@ -456,6 +482,8 @@ bool writing_lengthen(struct writing *w, size_t size)
 
     if (size == 0)
         return refused(w, STORE_TOO_BIG);
+    if (collection_is_kind((uint8_t)w->kind))
+        size = rounded_up(w, size);
     if (w->made != NULL) {
         if ((grown = blob_grow(w->made, size, room_ahead(w, size))) == NULL)
             return refused(w, STORE_NO_SPACE);
@@ -479,61 +507,122 @@ bool writing_lengthen(struct writing *w, size_t size)
     return true;
 }
 
-enum writing_set writing_set_hashed(struct writing *w, struct slice member, struct slice value, double moment)
+/* `needed` comes from COLLECTION_FULL. Afterwards, the image may have an index. */
+static bool grow_dense(struct writing *w, size_t needed, struct slice member, struct slice value)
 {
-    for (;;) {
-        switch (hashed_set_until(w->image, member, value, moment)) {
-        case HASHED_NEW: w->changed = true; return WRITING_NEW;
-        case HASHED_KNOWN: w->changed = w->changed || collection_has_values(w->kind); return WRITING_KNOWN;
-        case HASHED_FULL:
-            if (!writing_lengthen(w, hashed_wants(w->image, member, value, moment)))
-                return WRITING_REFUSED;
-        }
+    if (needed == 0)
+        return become_hashed(w, member, value);
+    if (w->image != w->run)
+        return writing_lengthen(w, needed);
+    if (!writing_make_dense(w, needed))
+        return false;
+    memcpy(w->image, w->run, dense_length(w->run));
+    return true;
+}
+
+static size_t room_of_dense(const struct writing *w)
+{
+    return w->image == w->run ? PACKED_MAX : w->len;
+}
+
+/* Call this after a change of a hash, set or sorted set. */
+static void note_change(struct writing *w)
+{
+    w->changed = true;
+    if (w->image == w->run)
+        w->len = dense_length(w->run);
+}
+
+enum writing_set writing_put(struct writing *w, struct slice member, struct slice value, double moment)
+{
+    if (w->image == NULL) {
+        w->len = dense_make(w->run, w->kind, 0);
+        w->image = w->run;
     }
+    for (;;) {
+        size_t room = room_of_dense(w);
+        bool is_dense = collection_is_dense(w->image);
+        enum collection_set how = is_dense ? dense_set(w->image, &room, member, value, moment)
+                                           : hashed_set_until(w->image, member, value, moment);
+
+        if (how != COLLECTION_FULL) {
+            if (how == COLLECTION_NEW || collection_has_values(w->kind))
+                note_change(w);
+            return how == COLLECTION_NEW ? WRITING_NEW : WRITING_KNOWN;
+        }
+        if (is_dense ? !grow_dense(w, room, member, value)
+                     : !writing_lengthen(w, hashed_wants(w->image, member, value, moment)))
+            return WRITING_REFUSED;
+    }
+}
+
+bool writing_put_moment(struct writing *w, struct slice field, double moment)
+{
+    struct slice value = {NULL, 0};
+
+    while (collection_is_dense(w->image)) {
+        size_t room = room_of_dense(w);
+
+        if (dense_set_moment(w->image, &room, field, moment) != COLLECTION_FULL) {
+            note_change(w);
+            return true;
+        }
+        if (!grow_dense(w, room, field, value))
+            return false;
+    }
+    w->changed = true;
+    do { /* repeated, because the value is inside the image, which may have moved */
+        CHECK(collection_find(w->image, field, &value));
+        if (hashed_set_until(w->image, field, value, moment) != COLLECTION_FULL)
+            return true;
+    } while (writing_lengthen(w, hashed_wants(w->image, field, value, moment)));
+    return false;
 }
 
 enum writing_set writing_set(struct writing *w, struct slice member, struct slice value)
 {
     if (__builtin_expect(w->timed, 0))
-        return writing_set_until(w, member, value, HASHED_NEVER);
-    STEP(w->steps, member, member, value, HASHED_NEVER, w->x->now);
-    if (w->image == NULL) {
-        w->len = packed_make(w->run, w->kind);
-        w->image = w->run;
-    }
-    if (w->image == w->run) {
-        switch (packed_set(w->run, &w->len, member, value)) {
-        case PACKED_NEW: w->changed = true; return WRITING_NEW;
-        case PACKED_KNOWN: w->changed = w->changed || collection_has_values(w->kind); return WRITING_KNOWN;
-        case PACKED_FULL:
-            if (!writing_become_hashed(w, member, value))
-                return WRITING_REFUSED;
-        }
-    }
-    return writing_set_hashed(w, member, value, HASHED_NEVER);
+        return writing_set_until(w, member, value, COLLECTION_NEVER);
+    STEP(w->steps, member, member, value, COLLECTION_NEVER, w->x->now);
+    return writing_put(w, member, value, COLLECTION_NEVER);
+}
+
+bool writing_take_out(struct writing *w, struct slice member)
+{
+    if (!collection_remove(w->image, member))
+        return false;
+    note_change(w);
+    return true;
 }
 
 bool writing_remove(struct writing *w, struct slice member)
 {
-    bool removed;
+    bool is_shown;
 
     if (w->image == NULL)
         return false;
     STEP(w->steps, no_member, member);
-    if (__builtin_expect(w->timed, 0))
-        return writing_remove_timed(w, member);
-    removed = w->image == w->run ? packed_remove(w->run, &w->len, member) : hashed_remove(w->image, member);
-    w->changed = w->changed || removed;
-    return removed;
+    is_shown = !w->timed || writing_find(w, member, NULL);
+    return writing_take_out(w, member) && is_shown;
+}
+
+void writing_remove_range(struct writing *w, uint32_t first, uint32_t count)
+{
+    struct slice member, value;
+
+    for (uint32_t i = first; w->steps != NULL && i < first + count; i++) {
+        dense_at(w->image, i, &member, &value);
+        step_no_member(w->steps, member);
+    }
+    dense_remove_range(w->image, first, count);
+    note_change(w);
 }
 
 void writing_remove_all(struct writing *w)
 {
-    uint8_t flags = w->image != NULL ? w->image[1] & (uint8_t)~COLLECTION_HASHED : 0;
-
     w->steps = NULL; /* the rest is shorter than the steps would be */
-    w->len = packed_make(w->run, w->kind);
-    w->run[1] = flags; /* a collection that was large is still reported as large */
+    /* a collection that was large is still reported as large */
+    w->len = dense_make(w->run, w->kind, w->image != NULL ? w->image[1] : 0);
     w->image = w->run;
     w->changed = true;
 }
@@ -555,15 +644,29 @@ static enum store_status put_made(struct writing *w)
     return store_edit_put(&w->edit, &value);
 }
 
-/* Stores a collection that was changed in place, and returns memory that it no longer needs. */
-static void keep_in_place(struct writing *w)
+/* Returns a shorter length for a collection that was changed in place, or 0. */
+static size_t could_be(struct writing *w)
 {
+    enum { SOON_GATHERED = 256 * 1024 };
     uint32_t count = collection_count(w->image);
     size_t shorter;
 
-    if (count < w->had && w->kind != COLLECTION_LIST && w->kind != COLLECTION_STREAM)
+    if (!collection_is_kind((uint8_t)w->kind) || !collection_is_hashed(w->image))
+        return collection_could_be(w->image, w->len);
+    if (count < w->had)
         hashed_gather(w->image, w->had - count);
-    shorter = collection_could_be(w->image);
+    if (w->len < w->had_len + w->had_len / 2 || w->len > SOON_GATHERED)
+        return hashed_could_be(w->image);
+    /* The request has made room for the worst case (writing_reserve()), which is often twice too much. */
+    shorter = rounded_up(w, hashed_gather_all(w->image));
+    return shorter + HEAP_PIECE_MIN <= w->len ? shorter : 0;
+}
+
+/* Stores a collection that was changed in place, and returns memory that it no longer needs. */
+static void keep_in_place(struct writing *w)
+{
+    size_t shorter = could_be(w);
+
     if (shorter != 0) {
         collection_shorten(w->image, shorter);
         if (store_edit_resize(&w->edit, shorter, shorter) != STORE_OK) /* there is no memory to move it */
@@ -592,10 +695,23 @@ static size_t bytes_to_add(const struct writing *w, const struct request *rq, ui
     return bytes;
 }
 
+static void keep_for_undo(struct writing *w)
+{
+    if ((w->before = blob_new(w->len)) == NULL)
+        w->status = STORE_NO_SPACE;
+    else
+        memcpy(w->before->data, w->image, w->len);
+}
+
 void writing_reserve(struct writing *w, size_t bytes, uint32_t members)
 {
-    size_t room = hashed_room(w->image, members), step = hashed_step(w->len);
+    size_t room, step = hashed_step(w->len);
 
+    if (collection_is_dense(w->image)) {
+        keep_for_undo(w);
+        return;
+    }
+    room = hashed_room(w->image, members);
     if (bytes > room && w->len + bytes + w->edit.key.len <= largest(w->x))
         writing_lengthen(w, (w->len + (bytes - room > step ? bytes - room : step) + 7) & ~(size_t)7);
 }
@@ -623,14 +739,10 @@ void writing_all_or_none(struct writing *w, const struct request *rq, uint32_t f
         return;
     for (uint32_t i = first; i < rq->argc; i++)
         bytes += rq->argv[i].len + EACH;
-    if (w->len + bytes + w->edit.key.len <= largest(w->x)) {
+    if (!collection_is_dense(w->image) && w->len + bytes + w->edit.key.len <= largest(w->x))
         make_room_ahead(w, rq, first, bytes);
-        return;
-    }
-    if ((w->before = blob_new(w->len)) == NULL)
-        w->status = STORE_NO_SPACE;
     else
-        memcpy(w->before->data, w->image, w->len);
+        keep_for_undo(w);
 }
 
 /* Restores the old image. The present one may be longer. */

@@ -11,7 +11,7 @@
 #define CORRAL_COMMAND_COLLECTION_ACCESS_H
 
 #include "server/core/exec.h"
-#include "server/collection/field_ttls.h"
+#include "server/collection/member_walk.h"
 #include "server/journal/core/steps.h"
 
 enum { ACCESS_LARGE = 64 * 1024 }; /* shorter collections are probably in a cache of the processor */
@@ -35,13 +35,12 @@ struct reading {
     const uint8_t *image; /* valid until reading_close(); NULL: there is no collection */
     size_t len;
     bool locked;
-    /* Some fields have an expiry time. For a small hash, the times are in `moments`. For a large one, they
-     * are in the image, which may then contain expired fields. So read it only with the functions below. */
+    /* Some fields have an expiry time, and may have expired. So read the image only with the functions below.
+     */
     bool timed;
     double now;
     struct store_edit edit;
     alignas(8) uint8_t copy[PACKED_MAX];
-    double moments[PACKED_COUNT_MAX];
 };
 
 /* Opens a collection to read it. Counts a hit or a miss. After ACCESS_FOUND, call reading_close(). */
@@ -85,7 +84,7 @@ enum access_found reading_retry(struct exec *x, const struct key *key, enum coll
 bool holds_other(struct exec *x, const struct key *key, enum collection_kind kind);
 
 /* Finds a member, its value and its expiry time. The time is in milliseconds like in an instant, or
- * HASHED_NEVER. `value` may be NULL. */
+ * COLLECTION_NEVER. `value` may be NULL. */
 bool reading_find_until(const struct reading *r, struct slice member, struct slice *value, double *moment);
 static inline bool reading_find(const struct reading *r, struct slice member, struct slice *value)
 {
@@ -93,27 +92,16 @@ static inline bool reading_find(const struct reading *r, struct slice member, st
 
     if (__builtin_expect(r->timed, 0))
         return reading_find_until(r, member, value, &moment);
-    return r->image != NULL && collection_find(r->image, r->len, member, value);
+    return r->image != NULL && collection_find(r->image, member, value);
 }
 /* Returns the number of members, without expired fields. */
 uint32_t reading_count(const struct reading *r);
-/* Like collection_next(), but skips expired fields. */
-bool reading_next(const struct reading *r, uint32_t *at, struct slice *member, struct slice *value);
-
-/* A walk through all members. It can go on after reading_close() if the caller has pinned reading_blob(). */
-struct members {
-    const uint8_t *image;
-    size_t len;
-    uint32_t at;
-    bool timed;
-    double now;
-};
-static inline struct members reading_members(const struct reading *r)
+/* Begins a walk that skips expired fields. It can go on after reading_close() if the caller has pinned
+ * reading_blob(). */
+static inline void reading_walk(const struct reading *r, struct members *m)
 {
-    return (struct members){.image = r->image, .len = r->len, .timed = r->timed && r->locked, .now = r->now};
+    members_begin(m, r->image, r->now);
 }
-/* Skips expired fields. */
-bool members_next(struct members *m, struct slice *member, struct slice *value);
 
 /* ---- changing ---- */
 
@@ -123,10 +111,10 @@ struct writing {
     uint8_t *image; /* NULL: there is no collection yet */
     size_t len;
     bool changed;
-    uint32_t had; /* number of members of a large collection when it was opened */
-    /* Some fields have an expiry time. The times are in `moments` if the image is in `run`, else in the
-     * image. */
-    bool timed;
+    /* the length and the number of members of a large collection when it was opened */
+    size_t had_len;
+    uint32_t had;
+    bool timed;               /* some fields have an expiry time, or had one during this request */
     uint32_t expired;         /* number of fields that were removed because they had expired */
     enum store_status status; /* the reason why a change was refused */
     uint64_t seed;
@@ -135,7 +123,6 @@ struct writing {
     struct out *steps;   /* for the journal; each change of the image needs one. NULL: they are not needed */
     struct store_edit edit;
     alignas(8) uint8_t run[PACKED_MAX];
-    double moments[PACKED_COUNT_MAX];
 };
 
 /* Opens a collection to change it. After ACCESS_FOUND and ACCESS_ABSENT, the shard is locked until
@@ -176,6 +163,8 @@ bool writing_find_until(const struct writing *w, struct slice field, struct slic
 /* Changes the expiry time of an existing field and keeps its value. Returns false if the store refused it. */
 bool writing_set_moment(struct writing *w, struct slice field, double moment);
 bool writing_remove(struct writing *w, struct slice member);
+/* Removes `count` members of a dense collection, from the one with this index on. */
+void writing_remove_range(struct writing *w, uint32_t first, uint32_t count);
 void writing_remove_all(struct writing *w);
 static inline bool writing_find(const struct writing *w, struct slice member, struct slice *value)
 {
@@ -183,7 +172,7 @@ static inline bool writing_find(const struct writing *w, struct slice member, st
 
     if (__builtin_expect(w->timed, 0))
         return writing_find_until(w, member, value, &moment);
-    return w->image != NULL && collection_find(w->image, w->len, member, value);
+    return w->image != NULL && collection_find(w->image, member, value);
 }
 /* For code that changes the image with other functions, for example those of list.h. writing_make()
  * allocates a large image of `size` bytes, which the caller has to initialise. writing_lengthen() makes an
@@ -191,14 +180,20 @@ static inline bool writing_find(const struct writing *w, struct slice member, st
  * change was refused. Then there may be no image any more. */
 bool writing_make(struct writing *w, size_t size);
 bool writing_lengthen(struct writing *w, size_t size);
-/* Makes an empty large image with room for the members in `run`, and for this one. */
-bool writing_make_hashed(struct writing *w, struct slice member, struct slice value);
+/* Gives `w` an image with an index, and appends the members of a walk (hashed_append()). There is room for
+ * their index, and for one more member with this value. The walk must not be in a blob of `w`. */
+bool writing_make_hashed(struct writing *w, struct dense_walk walk, uint8_t flags, struct slice member,
+                         struct slice value);
+/* Makes room for a dense image of this length, in `run` or in a new blob. Returns false if this is refused.
+ */
+bool writing_make_dense(struct writing *w, size_t len);
 /* Call this before adding the arguments from `first` on, so that all of them are refused or none. Makes room
  * for them, which the store may refuse. If one is refused later because the collection would become too
  * large, writing_close() restores the present state. For lists, push() in list_commands.c does the rest. */
 void writing_all_or_none(struct writing *w, const struct request *rq, uint32_t first);
 /* Makes room for new members that need so many bytes in a large hash, set or sorted set, unless it would
- * become too large. If the store refuses this, w->status says so. */
+ * become too large. If the store refuses this, w->status says so. The room of a dense image is hard to
+ * predict, so it is copied instead, and writing_close() restores it after a refusal. */
 enum { WRITING_MEMBER_COST = 32 }; /* the most bytes that a member needs for links and lengths */
 void writing_reserve(struct writing *w, size_t bytes, uint32_t members);
 /* Like reply_store_refused() and reply_stored_count(), but the error text says that the collection is too

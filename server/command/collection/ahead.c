@@ -119,14 +119,15 @@ void load_members(struct exec *x, const struct request *rq, uint32_t first, uint
         blob_unpin(&l.pinned[--l.pins]);
 }
 
-void scout_begin(struct scout *s, const uint8_t *image, size_t len, const struct reading *other)
+void scout_begin(struct scout *s, const uint8_t *image, const struct reading *other)
 {
     enum { CACHED = 8 * ACCESS_LARGE }; /* shorter collections are soon in a cache of the processor */
 
     s->other = NULL;
     if (image == NULL || other->image == NULL || other->len < CACHED)
         return;
-    *s = (struct scout){.walk = {.image = image, .len = len}, .other = other->image};
+    *s = (struct scout){.other = other->image};
+    members_begin(&s->walk, image, MEMBERS_ALL);
     for (unsigned i = 0; i < SCOUT_LOADS * SCOUT_GAP; i++)
         scout_step(s);
 }

@@ -28,7 +28,7 @@ struct scout {
     const uint8_t *other; /* NULL: nothing is left to load */
     uint32_t turn, links[SCOUT_LOADS * SCOUT_GAP];
 };
-void scout_begin(struct scout *s, const uint8_t *image, size_t len, const struct reading *other);
+void scout_begin(struct scout *s, const uint8_t *image, const struct reading *other);
 /* Call this before each lookup. */
 void scout_step(struct scout *s);
 

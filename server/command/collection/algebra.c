@@ -14,15 +14,15 @@ enum { ORDERED_MAX = 512 }; /* redis sorts the integers of a set with at most th
 
 static const struct slice nothing = {NULL, 0};
 
-static void reply_ordered(struct exec *x, const uint8_t *image, size_t len)
+static void reply_ordered(struct exec *x, const uint8_t *image)
 {
     struct order_entry entries[ORDERED_MAX], spare[ORDERED_MAX / 2];
     struct slice member, value;
     uint32_t at = 0, n = 0;
 
-    while (n < ORDERED_MAX && collection_next(image, len, &at, &member, &value))
-        entries[n++] =
-            (struct order_entry){order_score_of_integer(member), (uint32_t)(member.data - image) - 1};
+    while (n < ORDERED_MAX && hashed_next(image, &at, &member, &value))
+        entries[n++] = (struct order_entry){.score = order_score_of_integer(member),
+                                            .piece = (uint32_t)(member.data - image) - 1};
     order_sort(entries, n, spare, image, collection_compare_integers);
     for (uint32_t i = 0; i < n; i++) {
         piece_get(image + entries[i].piece, &member);
@@ -43,18 +43,20 @@ static bool reply_some_members(struct exec *x, void *rest, size_t most)
     return false;
 }
 
-void reply_members(struct exec *x, struct blob *blob, const uint8_t *image, size_t len)
+void reply_members(struct exec *x, struct blob *blob, const uint8_t *image)
 {
-    struct members all = {.image = image, .len = len};
     uint32_t count = image != NULL ? collection_count(image) : 0;
+    struct members all;
 
     reply_set(x, count);
     if (count == 0)
         return;
-    if (collection_is_hashed(image) && collection_is_ordered(image) && count <= ORDERED_MAX)
-        reply_ordered(x, image, len);
-    else
-        long_reply(x, blob, reply_some_members, &all, sizeof all);
+    if (collection_is_hashed(image) && collection_is_ordered(image) && count <= ORDERED_MAX) {
+        reply_ordered(x, image);
+        return;
+    }
+    members_begin(&all, image, MEMBERS_ALL);
+    long_reply(x, blob, reply_some_members, &all, sizeof all);
 }
 
 /* ---- combining; these functions return false, and reply with an error, if a set is refused ---- */
@@ -73,14 +75,13 @@ static uint32_t count_of(const struct writing *w)
 
 static void add_all(struct building *b, const struct reading *r)
 {
-    bool is_first = b->w->image == NULL;
+    bool is_first = building_is_empty(b);
     struct slice member, value;
-    uint32_t at = 0;
+    struct members m;
 
     building_index(b);
-    while (b->w->status == STORE_OK && collection_next(r->image, r->len, &at, &member, &value))
-        if (is_first || building_find(b, member) == NULL)
-            building_add(b, member, nothing);
+    for (reading_walk(r, &m); b->w->status == STORE_OK && members_next(&m, &member, &value);)
+        (is_first ? building_add : building_offer)(b, member, nothing);
 }
 
 static void copy_all(struct writing *w, const struct reading *r)
@@ -92,29 +93,9 @@ static void copy_all(struct writing *w, const struct reading *r)
     building_end(&b);
 }
 
-/* Returns true if a copy of the set would have its members in the same order. It would sort the integers at
- * the beginning, as long as it is small. */
-static bool is_like_its_copy(const struct reading *r)
-{
-    struct slice member, value;
-    int64_t last = INT64_MIN, number;
-    uint32_t at = 0;
-
-    for (uint32_t n = 0; n < PACKED_COUNT_MAX && collection_next(r->image, r->len, &at, &member, &value) &&
-                         slice_to_i64(member, &number);
-         n++, last = number)
-        if (number < last)
-            return false;
-    return true;
-}
-
 /* Like copy_all(), for a set that only keep() will read. */
 static void share_all(struct writing *w, const struct reading *r)
 {
-    if (!is_like_its_copy(r)) {
-        copy_all(w, r);
-        return;
-    }
     if ((w->made = reading_blob(r)) != NULL)
         blob_pin(w->made);
     w->image = w->made != NULL ? (uint8_t *)(uintptr_t)r->image : memcpy(w->run, r->image, r->len);
@@ -124,9 +105,9 @@ static void share_all(struct writing *w, const struct reading *r)
 static void remove_all(struct writing *w, const struct reading *r)
 {
     struct slice member, value;
-    uint32_t at = 0;
+    struct members m;
 
-    while (collection_next(r->image, r->len, &at, &member, &value))
+    for (reading_walk(r, &m); members_next(&m, &member, &value);)
         writing_remove(w, member);
 }
 
@@ -137,13 +118,13 @@ static void keep(struct writing *w, const struct reading *r, bool those_in_it)
     struct writing kept;
     struct scout scout;
     struct building b;
-    uint32_t at = 0;
+    struct members m;
 
     writing_begin(w->x, COLLECTION_SET, w->seed, &kept);
     building_begin(&b, &kept);
-    scout_begin(&scout, w->image, w->len, r);
-    while (kept.status == STORE_OK && w->image != NULL &&
-           collection_next(w->image, w->len, &at, &member, &value)) {
+    scout_begin(&scout, w->image, r);
+    members_begin(&m, w->image, MEMBERS_ALL);
+    while (kept.status == STORE_OK && members_next(&m, &member, &value)) {
         scout_step(&scout);
         if (reading_find(r, member, NULL) == those_in_it)
             building_add(&b, member, nothing);
@@ -173,6 +154,7 @@ static bool unite(struct exec *x, const struct request *rq, struct key_words key
 
 static bool subtract(struct exec *x, const struct request *rq, struct key_words keys, struct writing *w)
 {
+    bool is_shared = false;
     struct reading r;
 
     for (uint32_t i = keys.first; i <= keys.last; i++) {
@@ -180,12 +162,16 @@ static bool subtract(struct exec *x, const struct request *rq, struct key_words 
 
         if (reading_open(x, &key, COLLECTION_SET, &r) == ACCESS_REFUSED)
             return false;
-        if (r.image != NULL && i == keys.first)
-            copy_all(w, &r);
-        else if (r.image != NULL && collection_count(r.image) <= count_of(w))
-            remove_all(w, &r);
-        else if (r.image != NULL && w->status == STORE_OK)
-            keep(w, &r, false);
+        if (i == keys.first && r.image != NULL) {
+            is_shared = i < keys.last && collection_is_dense(r.image);
+            (is_shared ? share_all : copy_all)(w, &r);
+        } else if (w->image != NULL && w->status == STORE_OK && (r.image != NULL || is_shared)) {
+            if (collection_is_hashed(w->image) && collection_count(r.image) <= count_of(w))
+                remove_all(w, &r);
+            else
+                keep(w, &r, false);
+            is_shared = false;
+        }
         reading_close(&r);
     }
     return is_well(w);
@@ -248,7 +234,7 @@ static void show(struct exec *x, const struct request *rq, combine *how)
 
     writing_begin(x, COLLECTION_SET, exec_key(x, rq, 1).hash, &w);
     if (how(x, rq, (struct key_words){1, rq->argc - 1, 1, 0}, &w))
-        reply_members(x, w.made, w.image, w.len);
+        reply_members(x, w.made, w.image);
     writing_forget(&w);
 }
 

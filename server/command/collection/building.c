@@ -1,96 +1,56 @@
 #include "server/command/collection/building.h"
 
-#include <xxhash.h>
-
 #include "server/base/check.h"
-#include "server/collection/hashed.h"
-#include "server/collection/order.h"
-#include "server/collection/packed_member.h"
 
 void building_begin(struct building *b, struct writing *w)
 {
     CHECK(w->steps == NULL && w->made == NULL && (w->image == NULL || collection_count(w->image) == 0));
-    *b = (struct building){.w = w};
+    b->w = w;
+    b->has_repeats = false;
+    b->indexed = 0;
+    dense_draft_begin(&b->draft, w->kind, w->image != NULL ? w->image[1] : 0);
 }
 
-/* ---- small collections ---- */
-
-/* Returns the slot that has this member, or the free one for it. */
-static uint16_t *slot_for(struct building *b, struct slice member)
+static void add_large(struct writing *w, struct slice member, struct slice value, double moment)
 {
-    for (uint64_t hash = XXH3_64bits_withSeed(member.data, member.len, b->w->seed);; hash++) {
-        uint16_t *slot = &b->slots[hash % (sizeof b->slots / sizeof *b->slots)];
-        struct slice known;
-
-        if (*slot == 0)
-            return slot;
-        piece_get(b->w->run + *slot, &known);
-        if (member_is(known, member))
-            return slot;
-    }
-}
-
-/* Returns false if the collection is full. */
-static bool add_small(struct building *b, struct slice member, struct slice value)
-{
-    struct writing *w = b->w;
-    uint16_t *slot = slot_for(b, member), at = (uint16_t)w->len;
-
-    if (*slot != 0) {
-        b->has_repeats = true;
-        return true;
-    }
-    if (!packed_append(w->run, &w->len, member, value))
-        return false;
-    *slot = at;
-    b->integers += w->kind == COLLECTION_SET && !(w->run[1] & COLLECTION_TEXT);
-    return true;
-}
-
-static void sort_small(const struct building *b)
-{
-    uint8_t *run = b->w->run;
-
-    packed_sort(run, b->w->kind == COLLECTION_SORTED ? collection_count(run) : b->integers);
-}
-
-/* ---- large collections ---- */
-
-static void add_large(struct writing *w, struct slice member, struct slice value)
-{
-    while (!hashed_append(w->image, member, value, HASHED_NEVER))
-        if (!writing_lengthen(w, hashed_wants(w->image, member, value, HASHED_NEVER)))
+    while (!hashed_append(w->image, member, value, moment))
+        if (!writing_lengthen(w, hashed_wants(w->image, member, value, moment)))
             return;
 }
 
-/* Moves the members from `run` into an image that has room for one more. */
-static bool become_large(struct building *b, struct slice member, struct slice value)
+static void become_large(struct building *b, struct slice member, struct slice value, double moment)
 {
-    struct writing *w = b->w;
-    size_t len = w->len;
-
-    sort_small(b);
-    if (!writing_make_hashed(w, member, value))
-        return false;
-    for (uint32_t at = 0; collection_next(w->run, len, &at, &member, &value);)
-        CHECK(hashed_append(w->image, member, value, HASHED_NEVER));
+    if (!writing_make_hashed(b->w, dense_draft_walk(&b->draft), b->draft.head.head.flags, member, value))
+        return;
     building_index(b); /* these members could be found until now */
-    return true;
+    add_large(b->w, member, value, moment);
 }
 
-/* ---- both ---- */
-
-void building_add(struct building *b, struct slice member, struct slice value)
+/* Returns false if the member exists. */
+static inline bool add_small(struct building *b, struct slice member, struct slice value, double moment)
 {
-    struct writing *w = b->w;
+    enum collection_set how = dense_draft_add(&b->draft, member, value, moment);
 
-    w->changed = true;
-    if (w->image == NULL) {
-        w->len = packed_make(w->run, w->kind);
-        w->image = w->run;
-    }
-    if (!building_is_small(b) || (!add_small(b, member, value) && become_large(b, member, value)))
-        add_large(w, member, value);
+    b->w->changed = true;
+    if (how == COLLECTION_FULL)
+        become_large(b, member, value, moment);
+    return how != COLLECTION_KNOWN;
+}
+
+void building_add_until(struct building *b, struct slice member, struct slice value, double moment)
+{
+    if (!building_is_small(b))
+        add_large(b->w, member, value, moment);
+    else if (!add_small(b, member, value, moment))
+        b->has_repeats = true;
+}
+
+void building_offer(struct building *b, struct slice member, struct slice value)
+{
+    if (building_is_small(b))
+        add_small(b, member, value, COLLECTION_NEVER);
+    else if (building_find(b, member) == NULL)
+        add_large(b->w, member, value, COLLECTION_NEVER);
 }
 
 void building_index(struct building *b)
@@ -109,14 +69,16 @@ uint8_t *building_find(struct building *b, struct slice member)
 {
     uint8_t *image = b->w->image;
     struct slice value;
-    uint16_t at;
 
-    if (!building_is_small(b))
-        return hashed_find(image, member, &value) ? image + (value.data - image) : NULL;
-    if ((at = *slot_for(b, member)) == 0)
-        return NULL;
-    member_get(image + at, &member, &value, image[0]);
-    return image + (value.data - image);
+    if (building_is_small(b))
+        return (uint8_t *)dense_draft_find(&b->draft, member);
+    return collection_find(image, member, &value) ? image + (value.data - image) : NULL;
+}
+
+void building_stop(struct building *b)
+{
+    if (building_is_small(b) && !building_is_empty(b) && writing_make_dense(b->w, dense_draft_end(&b->draft)))
+        dense_draft_write(&b->draft, b->w->image);
 }
 
 bool building_end(struct building *b)
@@ -124,9 +86,34 @@ bool building_end(struct building *b)
     struct writing *w = b->w;
 
     building_index(b);
-    if (w->image == w->run)
-        sort_small(b);
-    else if (w->image != NULL && w->status == STORE_OK && !b->has_repeats && !hashed_order_all(w->image))
+    if (building_is_small(b))
+        building_stop(b);
+    else if (w->status == STORE_OK && !b->has_repeats && !hashed_order_all(w->image))
         w->status = STORE_NO_SPACE;
     return w->status == STORE_OK && !b->has_repeats;
+}
+
+/* Stops at a repeated member. Also stops when the collection has become large, because a builder then no
+ * longer finds repeated members. This needs much of the stack, so it is not inlined. */
+[[gnu::noinline]] static uint32_t build_from(struct writing *w, const struct slice *words, uint32_t count,
+                                             uint32_t step)
+{
+    struct building b;
+    uint32_t i = 0;
+
+    building_begin(&b, w);
+    while (i < count && building_is_small(&b) && w->status == STORE_OK &&
+           add_small(&b, words[i], step == 2 ? words[i + 1] : (struct slice){NULL, 0}, COLLECTION_NEVER))
+        i += step;
+    building_end(&b);
+    return i;
+}
+
+uint32_t building_from_request(struct writing *w, const struct request *rq)
+{
+    enum { FEW = 4 }; /* adding so many members one by one is as fast */
+    uint32_t step = w->kind == COLLECTION_HASH ? 2 : 1;
+
+    return w->image == NULL && rq->argc - 2 > FEW * step ? build_from(w, rq->argv + 2, rq->argc - 2, step)
+                                                         : 0;
 }

@@ -29,13 +29,13 @@ static bool gather(const struct reading *r, uint32_t most, struct candidates *c)
 {
     struct slice member, value;
     uint64_t cursor = 0;
-    uint32_t at = 0;
+    struct members m;
 
     if (collection_is_hashed(r->image) && most < collection_count(r->image) / 16) {
         while ((cursor = hashed_scan(r->image, cursor, add_candidate, c)) != 0 && c->count < most)
             ;
     } else {
-        while (c->count < most && reading_next(r, &at, &member, &value))
+        for (reading_walk(r, &m); c->count < most && members_next(&m, &member, &value);)
             add_candidate(c, member, value);
     }
     c->all = c->count == collection_count(r->image);

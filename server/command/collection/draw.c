@@ -32,45 +32,43 @@ static uint64_t roll(void)
 }
 
 /* Picks a random member. Returns its position, which is different for each member. */
-static uint32_t draw(const uint8_t *image, size_t len, struct slice *member, struct slice *value)
+static uint32_t draw(const uint8_t *image, struct slice *member, struct slice *value)
 {
     uint64_t rng = roll();
-    uint32_t at = 0, skip;
+    uint32_t index;
 
     if (collection_is_hashed(image))
         return hashed_any(image, &rng, member, value);
-    skip = (uint32_t)((rng >> 32) % collection_count(image));
-    do
-        collection_next(image, len, &at, member, value);
-    while (skip-- > 0);
-    return at;
+    index = (uint32_t)((rng >> 32) % collection_count(image));
+    dense_at(image, index, member, value);
+    return index + 1;
 }
 
-void draw_one(const uint8_t *image, size_t len, struct slice *member, struct slice *value)
+void draw_one(const uint8_t *image, struct slice *member, struct slice *value)
 {
-    draw(image, len, member, value);
+    draw(image, member, value);
 }
 
 /* Picks a random member `count` times, which must be at least 1. The same member may be picked several
  * times. */
-static void draw_again(const uint8_t *image, size_t len, uint64_t count, draw_visitor *visit, void *arg)
+static void draw_again(const uint8_t *image, uint64_t count, draw_visitor *visit, void *arg)
 {
     struct slice member, value;
 
     do
-        draw(image, len, &member, &value);
+        draw(image, &member, &value);
     while (visit(arg, member, value) && --count > 0);
 }
 
 /* Goes through all members, and picks each one with the same probability: the number of members that are
  * still needed, divided by the number of members that are left. */
-static void go_through(const uint8_t *image, size_t len, uint64_t count, draw_visitor *visit, void *arg)
+static void go_through(const uint8_t *image, uint64_t count, draw_visitor *visit, void *arg)
 {
     uint64_t left = collection_count(image);
     struct slice member, value;
-    uint32_t at = 0;
+    struct members m;
 
-    for (; count > 0 && collection_next(image, len, &at, &member, &value); left--) {
+    for (members_begin(&m, image, MEMBERS_ALL); count > 0 && members_next(&m, &member, &value); left--) {
         if ((roll() >> 32) % left >= count)
             continue;
         if (!visit(arg, member, value))
@@ -92,7 +90,7 @@ static bool remember(uint32_t *seen, uint64_t mask, uint32_t at)
 }
 
 /* Picks `count` different members, or all if there are fewer. Returns false if there is no memory. */
-static bool draw_different(const uint8_t *image, size_t len, uint64_t count, draw_visitor *visit, void *arg)
+static bool draw_different(const uint8_t *image, uint64_t count, draw_visitor *visit, void *arg)
 {
     /* if a client wants a third of all members or more, most random picks near the end would hit a member
      * again */
@@ -101,8 +99,8 @@ static bool draw_different(const uint8_t *image, size_t len, uint64_t count, dra
     struct slice member, value;
     uint32_t *seen;
 
-    if (!collection_is_hashed(image) || count > collection_count(image) / FEW) {
-        go_through(image, len, count, visit, arg);
+    if (count > collection_count(image) / FEW) {
+        go_through(image, count, visit, arg);
         return true;
     }
     while (mask < 2 * count)
@@ -110,7 +108,7 @@ static bool draw_different(const uint8_t *image, size_t len, uint64_t count, dra
     if ((seen = calloc(mask + 1, sizeof *seen)) == NULL)
         return false;
     while (count > 0) {
-        if (!remember(seen, mask, draw(image, len, &member, &value)))
+        if (!remember(seen, mask, draw(image, &member, &value)))
             continue;
         if (!visit(arg, member, value))
             break;
@@ -120,24 +118,24 @@ static bool draw_different(const uint8_t *image, size_t len, uint64_t count, dra
     return true;
 }
 
-/* ---- large hashes in which some fields have expired ---- */
+/* ---- hashes in which some fields have expired ---- */
 
 static void draw_in_time(const struct reading *r, uint64_t count, bool again, draw_visitor *visit, void *arg)
 {
     uint64_t left = reading_count(r);
     struct slice member, value;
-    uint32_t at = 0;
+    struct members m;
     double moment;
 
     while (again && count > 0) {
-        draw(r->image, r->len, &member, &value);
+        draw(r->image, &member, &value);
         if (!reading_find_until(r, member, &value, &moment))
             continue;
         if (!visit(arg, member, value))
             return;
         count--;
     }
-    for (; count > 0 && reading_next(r, &at, &member, &value); left--) {
+    for (reading_walk(r, &m); count > 0 && members_next(&m, &member, &value); left--) {
         if ((roll() >> 32) % left >= count)
             continue;
         if (!visit(arg, member, value))
@@ -169,7 +167,7 @@ static void reply_one(struct exec *x, const struct key *key, enum collection_kin
         if (r.timed)
             draw_in_time(&r, 1, true, reply_member, x);
         else {
-            draw_one(r.image, r.len, &member, &value);
+            draw_one(r.image, &member, &value);
             reply_bulk(x, member);
         }
         reading_close(&r);
@@ -213,8 +211,8 @@ void draw_members(struct exec *x, const struct request *rq, enum collection_kind
     if (r.timed)
         draw_in_time(&r, wanted, again, visit, x);
     else if (again) /* `again` is false for a count of 0 */
-        draw_again(r.image, r.len, wanted, visit, x);
-    else if (!draw_different(r.image, r.len, wanted, visit, x))
+        draw_again(r.image, wanted, visit, x);
+    else if (!draw_different(r.image, wanted, visit, x))
         x->out->failed = true;
     reading_close(&r);
 }

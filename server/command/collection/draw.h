@@ -9,7 +9,7 @@
 typedef bool draw_visitor(void *arg, struct slice member, struct slice value);
 
 /* The image must have at least one member. */
-void draw_one(const uint8_t *image, size_t len, struct slice *member, struct slice *value);
+void draw_one(const uint8_t *image, struct slice *member, struct slice *value);
 
 /* Executes HRANDFIELD, SRANDMEMBER or ZRANDMEMBER. `with` is the option that asks for values or scores, too.
  */

@@ -6,6 +6,7 @@
 
 #include "server/command/collection/access.h"
 #include "server/command/collection/ahead.h"
+#include "server/command/collection/building.h"
 #include "server/command/collection/draw.h"
 #include "server/command/collection/long_reply.h"
 #include "server/command/collection/scan.h"
@@ -38,7 +39,8 @@ static int64_t set_pairs(struct exec *x, const struct request *rq, bool *done)
     if ((*done = !fill_hash(&w, pairs_of(rq), false)))
         return 0;
     writing_all_or_none(&w, rq, 2);
-    for (uint32_t i = 2; i < rq->argc && w.status == STORE_OK; i += 2)
+    added = building_from_request(&w, rq) / 2;
+    for (uint32_t i = 2 + 2 * (uint32_t)added; i < rq->argc && w.status == STORE_OK; i += 2)
         added += writing_set(&w, rq->argv[i], rq->argv[i + 1]) == WRITING_NEW;
     status = writing_close(&w);
     if (status != STORE_OK)
@@ -110,7 +112,7 @@ static bool store_sum(struct exec *x, struct writing *w, struct slice field, str
 {
     enum store_status status;
 
-    double moment = HASHED_NEVER;
+    double moment = COLLECTION_NEVER;
     struct slice before;
 
     if (w->timed)
@@ -305,7 +307,9 @@ static inline __attribute__((always_inline)) void reply_all(struct exec *x, cons
         return;
     if (found == ACCESS_ABSENT)
         fill_missed_fields(x, &key, (struct field_list){0}, what & VALUES);
-    f = (struct fields){.members = reading_members(&r), .count = reading_count(&r), .what = what};
+    reading_walk(&r, &f.members);
+    f.count = reading_count(&r);
+    f.what = what;
     if (what == (FIELDS | VALUES))
         reply_map(x, f.count);
     else

@@ -82,8 +82,8 @@ static bool holds(enum condition condition, double before, double moment)
 {
     switch (condition) {
     case ALWAYS: return true;
-    case IF_NO_TIME: return before == HASHED_NEVER;
-    case IF_TIME: return before != HASHED_NEVER;
+    case IF_NO_TIME: return before == COLLECTION_NEVER;
+    case IF_TIME: return before != COLLECTION_NEVER;
     case IF_LATER: return moment > before;
     case IF_EARLIER: return moment < before;
     }
@@ -144,13 +144,13 @@ static void reserve_for(struct writing *w, const struct request *rq, const struc
 
     if (w->image == NULL || w->image == w->run || fields->count < 2 || moment <= (double)w->x->now.ms)
         return;
-    for (uint32_t i = 0; i < fields->count; i++) {
+    for (uint32_t i = 0; i < fields->count && !collection_is_dense(w->image); i++) {
         const struct slice *words = &rq->argv[fields->first + i * fields->step];
         struct slice old = {0};
-        double before = HASHED_NEVER;
+        double before = COLLECTION_NEVER;
         bool found = writing_find_until(w, words[0], &old, &before);
         size_t len = fields->step == 2 ? words[1].len : old.len;
-        bool same_time = keeps_time || (before == HASHED_NEVER) == (moment == HASHED_NEVER);
+        bool same_time = keeps_time || (before == COLLECTION_NEVER) == (moment == COLLECTION_NEVER);
 
         if (found ? len == old.len && same_time : fields->step == 1)
             continue;
@@ -262,7 +262,7 @@ void cmd_hpersist(struct exec *x, struct request *rq)
     if (!read_only_fields(x, rq, 2, &fields) ||
         writing_open_first(x, rq, COLLECTION_HASH, &w) == ACCESS_REFUSED)
         return;
-    reserve_for(&w, rq, &fields, HASHED_NEVER, false);
+    reserve_for(&w, rq, &fields, COLLECTION_NEVER, false);
     reply_array(x, fields.count);
     for (uint32_t i = 0; i < fields.count && w.status == STORE_OK; i++) {
         struct slice field = rq->argv[fields.first + i], value;
@@ -270,10 +270,10 @@ void cmd_hpersist(struct exec *x, struct request *rq)
 
         if (!writing_find_until(&w, field, &value, &moment))
             reply_integer(x, NO_FIELD);
-        else if (moment == HASHED_NEVER)
+        else if (moment == COLLECTION_NEVER)
             reply_integer(x, NO_TIME);
         else
-            reply_integer(x, writing_set_moment(&w, field, HASHED_NEVER) ? DONE : NOT_MET);
+            reply_integer(x, writing_set_moment(&w, field, COLLECTION_NEVER) ? DONE : NOT_MET);
     }
     close_answered(x, &w, mark, pins);
 }
@@ -304,7 +304,7 @@ static void reply_times(struct exec *x, const struct request *rq, struct moment_
         if (!reading_find_until(&r, rq->argv[fields.first + i], NULL, &moment))
             reply_integer(x, NO_FIELD);
         else
-            reply_integer(x, moment == HASHED_NEVER ? NO_TIME : time_of(x, moment, form));
+            reply_integer(x, moment == COLLECTION_NEVER ? NO_TIME : time_of(x, moment, form));
     }
     reading_close(&r);
 }
@@ -423,7 +423,7 @@ static bool read_field_options(struct exec *x, const struct request *rq, const c
 
 static double moment_of(const struct field_options *o)
 {
-    return names_moment(o->ttl) ? (double)o->expires.ms : HASHED_NEVER;
+    return names_moment(o->ttl) ? (double)o->expires.ms : COLLECTION_NEVER;
 }
 
 void cmd_hgetex(struct exec *x, struct request *rq)
@@ -445,7 +445,7 @@ void cmd_hgetex(struct exec *x, struct request *rq)
         if (names_moment(o.ttl))
             set_time(&w, field, ALWAYS, (double)o.expires.ms);
         else if (o.ttl.option == TTL_PERSIST)
-            set_time(&w, field, IF_TIME, HASHED_NEVER);
+            set_time(&w, field, IF_TIME, COLLECTION_NEVER);
     }
     if (moment_of(&o) <= (double)x->now.ms)
         delete_if_rule(x, &w.edit);

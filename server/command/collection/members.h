@@ -8,7 +8,7 @@
 
 /* Replies with all members, or with an empty set if the image is NULL. Integers are sorted in the same cases
  * as in redis. `blob` contains the set, or is NULL if it is small; see long_reply.h. */
-void reply_members(struct exec *x, struct blob *blob, const uint8_t *image, size_t len);
+void reply_members(struct exec *x, struct blob *blob, const uint8_t *image);
 
 /* Returns the argument that names the smallest of several collections, or 0 if one of them does not exist.
  * Looks at all of them, and counts a hit or a miss for each. If a key holds another type, replies with an

@@ -54,18 +54,17 @@ static void list_member(void *arg, struct slice member, struct slice value)
     list->listed++;
 }
 
-/* A small collection is listed completely, whatever the cursor is, because redis does the same. */
+/* A collection that would be small in redis is listed completely, whatever the cursor is, because redis does
+ * the same. */
 static uint64_t list_some(const struct reading *r, uint64_t cursor, struct listing *list)
 {
     /* at most this many empty buckets are visited for each member that the client wants */
-    enum { EMPTY_BUCKETS = 10 };
-    struct slice member, value;
-    uint32_t at = 0;
+    enum { EMPTY_BUCKETS = 10, FEW = 128 };
 
-    if (!collection_is_hashed(r->image)) {
-        while (collection_next(r->image, r->len, &at, &member, &value))
-            list_member(list, member, value);
-        return 0;
+    if (collection_is_dense(r->image)) {
+        if (!(r->image[1] & COLLECTION_LARGE) || (r->len <= PACKED_MAX && collection_count(r->image) <= FEW))
+            return dense_scan(r->image, 0, SIZE_MAX, list_member, list);
+        return dense_scan(r->image, cursor, list->words->count, list_member, list);
     }
     for (size_t buckets = 0;; buckets++) {
         cursor = hashed_scan(r->image, cursor, list_member, list);

@@ -12,37 +12,18 @@
 
 /* ---- writing ---- */
 
-/* Fills a new set with the members from argument 2 on. Stops when it has become large, because a builder then
- * no longer finds repeated members. Returns the next argument. */
-static uint32_t begin_set(struct writing *w, const struct request *rq)
-{
-    struct building b;
-    uint32_t i = 2;
-
-    building_begin(&b, w);
-    for (; i < rq->argc && building_is_small(&b) && w->status == STORE_OK; i++)
-        if (building_find(&b, rq->argv[i]) == NULL)
-            building_add(&b, rq->argv[i], (struct slice){NULL, 0});
-    building_end(&b);
-    return i;
-}
-
 void cmd_sadd(struct exec *x, struct request *rq)
 {
-    enum { FEW = 16 }; /* searching so many members is as fast as hashing them */
-    int64_t added = 0;
-    uint32_t i = 2;
+    uint32_t built;
+    int64_t added;
     struct writing w;
 
     load_ahead(x, rq, 2, 1);
     if (writing_open_first(x, rq, COLLECTION_SET, &w) == ACCESS_REFUSED)
         return;
     writing_all_or_none(&w, rq, 2);
-    if (w.image == NULL && rq->argc - i > FEW) {
-        i = begin_set(&w, rq);
-        added = collection_count(w.image);
-    }
-    for (; i < rq->argc && w.status == STORE_OK; i++)
+    added = built = building_from_request(&w, rq);
+    for (uint32_t i = 2 + built; i < rq->argc && w.status == STORE_OK; i++)
         added += writing_set(&w, rq->argv[i], (struct slice){NULL, 0}) == WRITING_NEW;
     reply_collection_count(x, writing_close(&w), added);
 }
@@ -131,7 +112,7 @@ void cmd_smembers(struct exec *x, struct request *rq)
 
     if (reading_open_first(x, rq, COLLECTION_SET, &r) == ACCESS_REFUSED)
         return;
-    reply_members(x, reading_blob(&r), r.image, r.len);
+    reply_members(x, reading_blob(&r), r.image);
     reading_close(&r);
 }
 
@@ -182,14 +163,14 @@ void cmd_spop(struct exec *x, struct request *rq)
     case ACCESS_FOUND: break;
     }
     if (!one && count >= (int64_t)collection_count(w.image)) {
-        reply_members(x, NULL, w.image, w.len); /* the set is changed below */
+        reply_members(x, NULL, w.image); /* the set is changed below */
         writing_remove_all(&w);
         count = 0;
     } else if (!one) {
         reply_set(x, (size_t)count);
     }
     for (; count > 0; count--) {
-        draw_one(w.image, w.len, &member, &value);
+        draw_one(w.image, &member, &value);
         reply_bulk(x, member);
         writing_remove(&w, member);
     }

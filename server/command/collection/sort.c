@@ -224,7 +224,7 @@ static void take_elements(struct sort *s, const struct reading *r)
 {
     struct slice element, value;
     struct sorted_walk ranks;
-    uint32_t count = collection_count(r->image), at = 0;
+    uint32_t count = collection_count(r->image);
     bool back = s->by_nothing && s->down;
     struct list_walk walk;
 
@@ -233,11 +233,13 @@ static void take_elements(struct sort *s, const struct reading *r)
         while (list_walk_next(&walk, &element))
             add_item(s, element);
     } else if (r->image[0] == COLLECTION_SORTED) {
-        sorted_walk_begin(&ranks, r->image, r->len, back ? count - 1 : 0, back);
+        sorted_walk_begin(&ranks, r->image, back ? count - 1 : 0, back);
         while (sorted_walk_next(&ranks, &element, &value))
             add_item(s, element);
     } else {
-        while (collection_next(r->image, r->len, &at, &element, &value))
+        struct members m;
+
+        for (reading_walk(r, &m); members_next(&m, &element, &value);)
             add_item(s, element);
     }
 }

@@ -66,12 +66,12 @@ static void add_scored(struct building *b, struct slice member, double score)
 
 static void add_all(const struct combining *c, struct building *b, const struct reading *r, double weight)
 {
-    bool is_first = b->w->image == NULL;
+    bool is_first = building_is_empty(b);
     struct slice member, value;
-    uint32_t at = 0;
+    struct members m;
 
     building_index(b);
-    while (b->w->status == STORE_OK && collection_next(r->image, r->len, &at, &member, &value)) {
+    for (reading_walk(r, &m); b->w->status == STORE_OK && members_next(&m, &member, &value);) {
         uint8_t *known = is_first ? NULL : building_find(b, member);
         double score = weighed(c, r, value, weight);
 
@@ -89,14 +89,17 @@ static void keep(const struct combining *c, struct building *b, const struct rea
 {
     struct writing *w = b->w, before;
     struct slice member, value, other;
-    uint32_t at = 0;
+    struct members m;
 
+    building_stop(b);
+    if (w->status != STORE_OK)
+        return;
     writing_begin(w->x, COLLECTION_SORTED, w->seed, &before);
     writing_become(&before, w);
     writing_begin(before.x, COLLECTION_SORTED, before.seed, w);
     building_begin(b, w);
-    while (w->status == STORE_OK && before.image != NULL &&
-           collection_next(before.image, before.len, &at, &member, &value)) {
+    members_begin(&m, before.image, MEMBERS_ALL);
+    while (w->status == STORE_OK && members_next(&m, &member, &value)) {
         bool both = reading_find(r, member, &other);
 
         if (both && c->operation == INTERSECT)
@@ -200,7 +203,7 @@ static void reply_combined(const struct combining *c, const struct writing *w)
 {
     uint32_t count = w->image != NULL ? collection_count(w->image) : 0;
 
-    reply_ranks(c->x, w->made, (struct slice){w->image, w->len}, 0, count, false, c->scores);
+    reply_ranks(c->x, w->made, w->image, 0, count, false, c->scores);
 }
 
 static void run(struct combining c, const char *command)

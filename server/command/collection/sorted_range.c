@@ -73,8 +73,7 @@ static int64_t from_the_end(int64_t rank, int64_t count)
 
 /* Returns the number of members in the range, and sets *first to the rank of the first one. If `back` is
  * true, ranks are counted from the highest score. */
-static uint32_t ranks_of(const struct range *range, bool back, const uint8_t *image, size_t len,
-                         uint32_t *first)
+static uint32_t ranks_of(const struct range *range, bool back, const uint8_t *image, uint32_t *first)
 {
     int64_t count = collection_count(image), start, end;
 
@@ -90,8 +89,8 @@ static uint32_t ranks_of(const struct range *range, bool back, const uint8_t *im
             end = last;
         }
     } else {
-        start = sorted_before(image, len, &range->min);
-        end = sorted_before(image, len, &range->max);
+        start = sorted_before(image, &range->min);
+        end = sorted_before(image, &range->max);
     }
     *first = (uint32_t)start;
     return start < end ? (uint32_t)(end - start) : 0;
@@ -123,7 +122,7 @@ static bool reply_some_ranks(struct exec *x, void *rest, size_t most)
     return r->count > 0;
 }
 
-void reply_ranks(struct exec *x, struct blob *blob, struct slice image, uint32_t rank, uint32_t count,
+void reply_ranks(struct exec *x, struct blob *blob, const uint8_t *image, uint32_t rank, uint32_t count,
                  bool back, bool scores)
 {
     struct ranks r = {.count = count, .scores = scores};
@@ -131,7 +130,7 @@ void reply_ranks(struct exec *x, struct blob *blob, struct slice image, uint32_t
     reply_array(x, scores && x->session->resp != 3 ? 2 * (size_t)count : count);
     if (count == 0)
         return;
-    sorted_walk_begin(&r.walk, image.data, image.len, rank, back);
+    sorted_walk_begin(&r.walk, image, rank, back);
     long_reply(x, blob, reply_some_ranks, &r, sizeof r);
 }
 
@@ -141,10 +140,11 @@ static void forget_signs(struct writing *w)
 {
     struct slice member, value;
     const double zero = 0;
-    uint32_t at = 0;
+    struct members m;
 
-    while (collection_next(w->image, w->len, &at, &member, &value))
-        if (score_of(value) == 0)
+    /* Such a score is not stored as an integer, so `value` is in the image. */
+    for (members_begin(&m, w->image, MEMBERS_ALL); members_next(&m, &member, &value);)
+        if (score_of(value) == 0 && signbit(score_of(value)))
             memcpy(w->image + (value.data - w->image), &zero, sizeof zero);
 }
 
@@ -160,14 +160,14 @@ void store_and_count(struct writing *w, const struct key *to)
     reply_collection_count(x, status, count);
 }
 
-static void copy_ranks(struct building *b, struct slice image, uint32_t rank, uint32_t count, bool back)
+static void copy_ranks(struct building *b, const uint8_t *image, uint32_t rank, uint32_t count, bool back)
 {
     struct slice member, value;
     struct sorted_walk walk;
 
     if (count == 0)
         return;
-    sorted_walk_begin(&walk, image.data, image.len, rank, back);
+    sorted_walk_begin(&walk, image, rank, back);
     for (; count > 0 && b->w->status == STORE_OK && sorted_walk_next(&walk, &member, &value); count--)
         building_add(b, member, value);
 }
@@ -178,7 +178,7 @@ static void store_ranks(struct writing *w, const struct reading *r, uint32_t ran
     struct building b;
 
     building_begin(&b, w);
-    copy_ranks(&b, (struct slice){r->image, r->len}, rank, count, back);
+    copy_ranks(&b, r->image, rank, count, back);
     building_end(&b);
 }
 
@@ -240,7 +240,7 @@ static bool show_range(struct exec *x, const struct request *rq, bool whole, str
         reading_open(x, &key, COLLECTION_SORTED, &r) == ACCESS_REFUSED)
         return false;
     if (r.image != NULL)
-        count = ranks_of(&range, s.back, r.image, r.len, &first);
+        count = ranks_of(&range, s.back, r.image, &first);
     if (s.by != BY_RANK) {
         uint32_t skipped = s.offset < 0 || s.offset > count ? count : (uint32_t)s.offset;
 
@@ -255,7 +255,7 @@ static bool show_range(struct exec *x, const struct request *rq, bool whole, str
     if (s.to != NULL)
         store_ranks(s.to, &r, first, count, s.back);
     else
-        reply_ranks(x, reading_blob(&r), (struct slice){r.image, r.len}, first, count, s.back, s.scores);
+        reply_ranks(x, reading_blob(&r), r.image, first, count, s.back, s.scores);
     reading_close(&r);
     return true;
 }
@@ -316,7 +316,7 @@ static void count_range(struct exec *x, const struct request *rq, enum by by)
     if (!read_range(x, by, rq->argv[2], rq->argv[3], &range) ||
         reading_open_first(x, rq, COLLECTION_SORTED, &r) == ACCESS_REFUSED)
         return;
-    reply_integer(x, r.image != NULL ? ranks_of(&range, false, r.image, r.len, &first) : 0);
+    reply_integer(x, r.image != NULL ? ranks_of(&range, false, r.image, &first) : 0);
     reading_close(&r);
 }
 
@@ -345,7 +345,7 @@ static void reply_rank(struct exec *x, const struct request *rq, bool back)
         return;
     if (reading_find(&r, rq->argv[2], &value)) {
         place = (struct sorted_place){.by = SORTED_BY_BOTH, .score = score_of(value), .member = rq->argv[2]};
-        rank = sorted_before(r.image, r.len, &place);
+        rank = sorted_before(r.image, &place);
         if (with_score)
             reply_array(x, 2);
         reply_integer(x, back ? collection_count(r.image) - 1 - rank : rank);
@@ -373,12 +373,17 @@ void cmd_zrevrank(struct exec *x, struct request *rq)
 static void remove_ranks(struct writing *w, uint32_t first, uint32_t count)
 {
     uint32_t all = w->image != NULL ? collection_count(w->image) : 0;
-    struct slice before = {w->image, w->len}, member, value;
+    const uint8_t *before = w->image;
+    struct slice member, value;
     struct building b;
 
-    if (w->image == w->run || count <= all / 2) {
+    if (count > 0 && collection_is_dense(w->image)) {
+        writing_remove_range(w, first, count);
+        return;
+    }
+    if (count <= all / 2) {
         for (; count > 0; count--) {
-            sorted_at(w->image, w->len, first, &member, &value);
+            sorted_at(w->image, first, &member, &value);
             writing_remove(w, member);
         }
         return;
@@ -401,7 +406,7 @@ static void remove_range(struct exec *x, const struct request *rq, enum by by)
         writing_open_first(x, rq, COLLECTION_SORTED, &w) == ACCESS_REFUSED)
         return;
     if (w.image != NULL)
-        count = ranks_of(&range, false, w.image, w.len, &first);
+        count = ranks_of(&range, false, w.image, &first);
     remove_ranks(&w, first, count);
     status = writing_close(&w);
     reply_collection_count(x, status, count);

@@ -26,7 +26,7 @@ void take_ranked(struct exec *x, struct writing *w, enum list_end end, int64_t w
     if (as != TAKEN_BARE)
         reply_array(x, (size_t)(as == TAKEN_PAIRS ? count : 2 * count));
     for (; count > 0; count--) {
-        sorted_at(w->image, w->len, end == LIST_RIGHT ? collection_count(w->image) - 1 : 0, &member, &value);
+        sorted_at(w->image, end == LIST_RIGHT ? collection_count(w->image) - 1 : 0, &member, &value);
         reply_pair(x, as == TAKEN_PAIRS, member, value);
         writing_remove(w, member);
     }

@@ -15,7 +15,6 @@ void writing_drop_expired(struct writing *w);
 /* Call this before the hash is stored. */
 void writing_join(struct writing *w);
 
-bool writing_remove_timed(struct writing *w, struct slice field);
 /* Sends an additional keyspace event, besides the one that belongs to the running command. */
 void writing_tell(struct writing *w, const char *event);
 
@@ -30,8 +29,9 @@ bool writing_take(struct writing *w);
  * (long_reply.h), copies the blob, so that the reply does not change. Returns false if there is no memory for
  * the copy. */
 bool writing_own(struct writing *w);
-bool writing_become_hashed(struct writing *w, struct slice member, struct slice value);
-enum writing_set writing_set_hashed(struct writing *w, struct slice member, struct slice value,
-                                    double moment);
+/* Change the image, and record no step. They also see fields that have expired. */
+enum writing_set writing_put(struct writing *w, struct slice member, struct slice value, double moment);
+bool writing_put_moment(struct writing *w, struct slice field, double moment);
+bool writing_take_out(struct writing *w, struct slice member);
 
 #endif

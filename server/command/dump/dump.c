@@ -35,23 +35,20 @@ static void put_list(struct out *to, const struct reading *r)
  * no field expires. */
 static int64_t first_moment(const struct reading *r)
 {
+    double first = COLLECTION_NEVER;
     struct slice field, value;
-    double first = HASHED_NEVER, moment;
-    uint32_t at = 0;
+    struct members m;
 
-    while (r->timed && reading_next(r, &at, &field, &value))
-        if (reading_find_until(r, field, NULL, &moment) && moment < first)
-            first = moment;
-    return first == HASHED_NEVER ? 0 : clock_to_unix(instant_of_moment(first)).ms;
+    for (reading_walk(r, &m); r->timed && members_next(&m, &field, &value);)
+        first = m.moment < first ? m.moment : first;
+    return first == COLLECTION_NEVER ? 0 : clock_to_unix(instant_of_moment(first)).ms;
 }
 
-static void put_moment(struct out *to, const struct reading *r, struct slice field, int64_t first)
+static void put_moment(struct out *to, double moment, int64_t first)
 {
-    double moment = HASHED_NEVER;
-
-    (void)reading_find_until(r, field, NULL, &moment);
-    rdb_write_length(
-        to, moment == HASHED_NEVER ? 0 : (uint64_t)(clock_to_unix(instant_of_moment(moment)).ms - first + 1));
+    rdb_write_length(to, moment == COLLECTION_NEVER
+                             ? 0
+                             : (uint64_t)(clock_to_unix(instant_of_moment(moment)).ms - first + 1));
 }
 
 static enum payload_type put_members(struct out *to, const struct reading *r)
@@ -59,14 +56,14 @@ static enum payload_type put_members(struct out *to, const struct reading *r)
     enum collection_kind kind = r->image[0];
     int64_t first = first_moment(r);
     struct slice member, value;
-    uint32_t at = 0;
+    struct members m;
 
     if (first != 0)
         out_append(to, &first, sizeof first);
     rdb_write_length(to, reading_count(r));
-    while (reading_next(r, &at, &member, &value)) {
+    for (reading_walk(r, &m); members_next(&m, &member, &value);) {
         if (first != 0)
-            put_moment(to, r, member, first);
+            put_moment(to, m.moment, first);
         rdb_write_text(to, member);
         if (kind == COLLECTION_HASH)
             rdb_write_text(to, value);
@@ -295,8 +292,7 @@ struct restore {
     uint8_t *text;            /* the bytes of a string */
     enum store_status status; /* the reason why the value could not be built */
     struct writing w;
-    bool is_building; /* until the end, or until the first field that expires */
-    struct building building;
+    struct building *building; /* for the kinds that have members */
 };
 
 static bool begin(void *arg, enum value_kind kind)
@@ -309,25 +305,15 @@ static bool begin(void *arg, enum value_kind kind)
 
     r->kind = kind;
     writing_begin_for(r->x, kinds[kind], &r->key, &r->w);
-    r->is_building = collection_is_kind((uint8_t)kinds[kind]);
-    if (r->is_building)
-        building_begin(&r->building, &r->w);
+    if (collection_is_kind((uint8_t)r->w.kind))
+        building_begin(r->building, &r->w);
     return true;
 }
 
-/* Returns false if the collection was refused, or has a member twice. */
-static bool end_building(struct restore *r)
+static bool put_member(struct restore *r, struct slice member, struct slice value, double moment)
 {
-    if (!r->is_building)
-        return true;
-    r->is_building = false;
-    return building_end(&r->building);
-}
-
-static bool put_member(struct restore *r, struct slice member, struct slice value)
-{
-    building_add(&r->building, member, value);
-    return r->w.status == STORE_OK && !r->building.has_repeats;
+    building_add_until(r->building, member, value, moment);
+    return r->w.status == STORE_OK && !r->building->has_repeats;
 }
 
 static bool put_string(struct restore *r, struct slice text)
@@ -344,7 +330,7 @@ static bool put_string(struct restore *r, struct slice text)
 /* Adds a field to a hash. Leaves it out if it has expired in the meantime. */
 static bool put_field(struct restore *r, const struct payload_member *m)
 {
-    double moment = HASHED_NEVER;
+    double moment = COLLECTION_NEVER;
 
     if (m->until_ms > INT64_MAX)
         return false;
@@ -354,9 +340,7 @@ static bool put_field(struct restore *r, const struct payload_member *m)
         r->ran_out = true;
         return true;
     }
-    if (r->is_building && moment == HASHED_NEVER)
-        return put_member(r, m->name, m->value);
-    return end_building(r) && writing_set_until(&r->w, m->name, m->value, moment) == WRITING_NEW;
+    return put_member(r, m->name, m->value, moment);
 }
 
 /* Adds a member to the value. If a payload contains a member twice, it is broken. */
@@ -369,8 +353,8 @@ static bool put(void *arg, const struct payload_member *m)
     switch (r->kind) {
     case VALUE_STRING: return put_string(r, m->name);
     case VALUE_LIST: valid = elements_push(&r->w, LIST_RIGHT, m->name); break;
-    case VALUE_SET: valid = put_member(r, m->name, (struct slice){NULL, 0}); break;
-    case VALUE_SORTED: valid = put_member(r, m->name, score); break;
+    case VALUE_SET: valid = put_member(r, m->name, (struct slice){NULL, 0}, COLLECTION_NEVER); break;
+    case VALUE_SORTED: valid = put_member(r, m->name, score, COLLECTION_NEVER); break;
     case VALUE_HASH: valid = put_field(r, m); break;
     case VALUE_STREAM: break;
     }
@@ -399,7 +383,8 @@ static bool read_payload(struct restore *r, struct slice payload)
         begin(r, VALUE_STREAM);
         valid = stream_payload_read(payload, &r->w);
     } else {
-        valid = payload_read(payload, &sink) && end_building(r);
+        valid = payload_read(payload, &sink) &&
+                (!collection_is_kind((uint8_t)r->w.kind) || building_end(r->building));
     }
     if (r->status == STORE_OK)
         r->status = r->w.status;
@@ -525,7 +510,8 @@ static bool read_time(struct exec *x, struct slice word, struct restore *r)
 
 void cmd_restore(struct exec *x, struct request *rq)
 {
-    struct restore r = {.x = x, .key = exec_key(x, rq, 1), .w.made = NULL};
+    struct building building;
+    struct restore r = {.x = x, .key = exec_key(x, rq, 1), .w.made = NULL, .building = &building};
     struct store_peek found;
 
     if (!read_options(x, rq, &r))

@@ -196,7 +196,7 @@ static void search_range(const struct reading *r, const struct search *s, struct
     struct slice value;
     struct found found;
 
-    sorted_walk_begin(&walk, r->image, r->len, sorted_before(r->image, r->len, &first), false);
+    sorted_walk_begin(&walk, r->image, sorted_before(r->image, &first), false);
     while (sorted_walk_next(&walk, &found.member, &value) && score_of(value) < (double)range.to &&
            !f->failed) {
         found.score = score_of(value);

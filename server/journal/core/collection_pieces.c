@@ -32,13 +32,13 @@ static void pass(const uint8_t *begin, const struct record_in *in, struct out *f
 static size_t begin_members(struct pieces *p, const uint8_t *image, uint8_t *run)
 {
     static const uint8_t score[sizeof(double)];
-    size_t len = packed_make(run, p->kind);
+    struct packed_writer w;
 
-    CHECK(packed_set(run, &len, placeholder,
-                     (struct slice){score, p->kind == COLLECTION_SORTED ? sizeof score : 0}) == PACKED_NEW);
-    run[1] |= image[1] & (COLLECTION_LARGE | COLLECTION_TEXT);
+    packed_begin(&w, run, p->kind, image[1]);
+    CHECK(packed_add(&w, placeholder, (struct slice){score, p->kind == COLLECTION_SORTED ? sizeof score : 0},
+                     COLLECTION_NEVER));
     p->seed = hashed_seed(image);
-    return len;
+    return packed_end(&w);
 }
 
 struct scanning {
@@ -50,7 +50,7 @@ struct scanning {
 /* Returns false for a field that has expired. */
 static bool put_member(const struct scanning *s, struct slice member, struct slice value)
 {
-    double moment = HASHED_NEVER;
+    double moment = COLLECTION_NEVER;
 
     if (s->image[1] & COLLECTION_TIMED)
         CHECK(hashed_find_until(s->image, member, &value, &moment));
@@ -77,7 +77,8 @@ static bool next_members(struct pieces *p, struct scanning *s, size_t bytes)
     do
         p->scan = hashed_scan(s->image, p->scan, visit_member, s);
     while (p->scan != 0 && !is_full(s->steps, bytes));
-    if (p->scan == 0 && !(hashed_find(s->image, placeholder, &value) && put_member(s, placeholder, value)))
+    if (p->scan == 0 &&
+        !(collection_find(s->image, placeholder, &value) && put_member(s, placeholder, value)))
         step_no_member(s->steps, placeholder);
     return p->scan == 0;
 }
@@ -354,7 +355,7 @@ bool pieces_suit(struct slice image)
 
 size_t pieces_begin(struct pieces *p, struct slice image, uint8_t run[PACKED_MAX])
 {
-    CHECK(image.len > PACKED_MAX);
+    CHECK(!collection_is_dense(image.data) && image.len > PACKED_MAX);
     pieces_free(p);
     p->kind = image.data[0];
     if (p->kind != COLLECTION_STREAM)
@@ -365,7 +366,8 @@ size_t pieces_begin(struct pieces *p, struct slice image, uint8_t run[PACKED_MAX
 
 bool pieces_next(struct pieces *p, struct slice image, int64_t now_ms, size_t bytes, struct out *steps)
 {
-    CHECK(image.len > PACKED_MAX && image.data[0] == p->kind && !p->must_restart && bytes > steps->len);
+    CHECK(!collection_is_dense(image.data) && image.len > PACKED_MAX && image.data[0] == p->kind &&
+          !p->must_restart && bytes > steps->len);
     if (p->kind == COLLECTION_STREAM)
         return next_of_stream(p, image.data, bytes, steps);
     if (p->kind == COLLECTION_LIST)

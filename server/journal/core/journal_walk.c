@@ -94,9 +94,10 @@ struct walker {
     bool pauses;    /* until the reader has confirmed its frames */
 };
 
-static bool is_in_blob(const struct store_edit *e)
+static bool can_have_pieces(const struct store_edit *e)
 {
-    return state_is_collection(e->state) && e->blob != NULL && !e->packed && e->stored.len > PACKED_MAX;
+    return state_is_collection(e->state) && e->blob != NULL && !e->packed && e->stored.len > PACKED_MAX &&
+           !collection_is_dense(e->stored.data);
 }
 
 /* With self-check, half of the shorter collections get pieces, too, and the walk pauses after each piece. So
@@ -108,7 +109,7 @@ static bool is_checked(const struct journal *j, const struct store_edit *e)
 
 static bool needs_pieces(const struct journal *j, const struct store_edit *e)
 {
-    return is_in_blob(e) && (e->stored.len >= LARGE_BYTES || is_checked(j, e)) &&
+    return can_have_pieces(e) && (e->stored.len >= LARGE_BYTES || is_checked(j, e)) &&
            !server_db_is_hidden(j->server, e->key.db) && pieces_suit(e->stored);
 }
 
@@ -160,7 +161,7 @@ static void visit_large(void *arg, struct store_edit *edit)
     if (!is_replaced(r)) {
         if (edit == NULL)
             recording_drop(r->journal, &walker->records, &walker->key, walker->now);
-        else if (is_in_blob(edit))
+        else if (can_have_pieces(edit))
             is_last = record_piece(walker, edit);
         else
             recording_put(r->journal, &walker->records, edit);

@@ -1,6 +1,7 @@
 /* recording.c - turns changes into records, and collects them in groups; see recording.h. */
 #include "server/journal/core/recording.h"
 
+#include "server/collection/portable.h"
 #include "server/collection/collection.h"
 #include "server/journal/core/journal_inside.h"
 #include "server/journal/core/steps.h"
@@ -94,6 +95,18 @@ static bool put_unexpired(struct out *out, struct slice value, instant now, uint
     return true;
 }
 
+static void put_dense(struct out *out, const uint8_t *image, const struct store_edit *e)
+{
+    struct portable portable;
+
+    if (!portable_of(&portable, image, e->key.hash, (double)e->now.ms)) {
+        out->failed = true;
+        return;
+    }
+    record_put_text(out, portable.bytes);
+    portable_free(&portable);
+}
+
 /* A pinned string or collection is copied before its next change. A filter is not, so it is copied now. */
 static void put_value(struct out *out, const struct store_edit *e, bool may_change)
 {
@@ -101,9 +114,12 @@ static void put_value(struct out *out, const struct store_edit *e, bool may_chan
     alignas(8) uint8_t run[PACKED_MAX];
     struct blob *copy;
 
+    if (state_is_collection(e->state) && collection_is_dense(value.data)) {
+        put_dense(out, value.data, e);
+        return;
+    }
     if (state_is_collection(e->state)) {
-        if (collection_next_due(value.data, value.len) <= (double)e->now.ms &&
-            put_unexpired(out, value, e->now, run))
+        if (collection_next_due(value.data) <= (double)e->now.ms && put_unexpired(out, value, e->now, run))
             return;
         value = collection_scrub(value, run);
     }

@@ -30,10 +30,10 @@ void steps_give_up(struct store_edit *edit)
 
 void step_member(struct out *steps, struct slice member, struct slice value, double moment, instant now)
 {
-    record_put_number(steps, moment == HASHED_NEVER ? STEP_MEMBER : STEP_TIMED_MEMBER);
+    record_put_number(steps, moment == COLLECTION_NEVER ? STEP_MEMBER : STEP_TIMED_MEMBER);
     record_put_text(steps, member);
     record_put_text(steps, value);
-    if (moment != HASHED_NEVER)
+    if (moment != COLLECTION_NEVER)
         record_put_signed(steps, since(instant_of_moment(moment), now).ms);
 }
 

@@ -55,7 +55,7 @@ void steps_give_up(struct store_edit *edit);
             step_##what((steps), __VA_ARGS__);                                                               \
     } while (0)
 
-/* `moment` is HASHED_NEVER for a member that does not expire. */
+/* `moment` is COLLECTION_NEVER for a member that does not expire. */
 void step_member(struct out *steps, struct slice member, struct slice value, double moment, instant now);
 void step_no_member(struct out *steps, struct slice member);
 void step_insert(struct out *steps, uint32_t index, struct slice element);

@@ -1,5 +1,6 @@
 /* move_give.c - answers a MOVE, and puts items into the answer; see move.h. */
 #include "server/herd/moves/moving_loads.h"
+#include "server/collection/portable.h"
 #include "server/nodes/handover/joint/hosting.h"
 #include "server/nodes/handover/move_inside.h"
 #include "server/store/eviction/moved.h"
@@ -48,8 +49,8 @@ static enum taken_what put_item(struct store_edit *e, const struct node_question
         store_is_unevictable(e->store, item->db, item->key, item->timed) ? q->terms : NULL;
     size_t size = wire_item_size(item);
     enum taken_what what = decide(terms, size, sent + (q->terms != NULL ? q->terms->pinned : 0));
-    bool pins = q->terms != NULL && q->terms->is_sent && e->blob != NULL && !e->packed &&
-                item->value.len >= PINNED_MIN;
+    bool pins = q->terms != NULL && q->terms->is_sent && e->blob != NULL &&
+                item->value.data == e->stored.data && item->value.len >= PINNED_MIN;
     uint8_t *to;
 
     if (what != TAKEN_WIRE_ITEM)
@@ -72,6 +73,23 @@ static enum taken_what put_item(struct store_edit *e, const struct node_question
         terms->load.unevictable += size;
     }
     return TAKEN_WIRE_ITEM;
+}
+
+/* A dense collection is converted first. */
+static enum taken_what put_portable(struct store_edit *e, const struct node_question *q,
+                                    struct wire_item *item, struct out *out, size_t sent)
+{
+    struct portable portable;
+    enum taken_what what;
+
+    if (!state_is_collection(item->state) || !collection_is_dense(item->value.data))
+        return put_item(e, q, item, out, sent);
+    if (!portable_of(&portable, item->value.data, e->key.hash, -COLLECTION_NEVER))
+        return TAKEN_LATER;
+    item->value = portable.bytes;
+    what = put_item(e, q, item, out, sent);
+    portable_free(&portable);
+    return what;
 }
 
 static bool retains(const struct node_question *q)
@@ -109,7 +127,7 @@ static bool put_key(struct worker *w, const struct node_question *q, struct stor
         if (q->terms == NULL || !q->terms->is_sent)
             wire_item.age_ms = 0;
         wire_item_age(&wire_item, since(q->began, w->now));
-        what = put_item(e, q, &wire_item, out, out->len - begun);
+        what = put_portable(e, q, &wire_item, out, out->len - begun);
     }
     if (what != TAKEN_WIRE_ITEM)
         move_give_no_item(q, out, what);

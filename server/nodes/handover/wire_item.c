@@ -5,7 +5,7 @@
 
 #include "server/base/escape.h"
 #include "server/base/process/spent_pages.h"
-#include "server/collection/hashed.h"
+#include "server/collection/collection.h"
 #include "server/herd/lease.h"
 #include "server/store/eviction/overdraft.h"
 #include "server/store/eviction/moved.h"
@@ -223,8 +223,7 @@ bool wire_item_of(struct store_edit *e, struct wire_item *item)
                                .cas = e->cas};
     store_edit_tags(e, &item->tags);
     item->age_ms = wire_item_age_at(store_edit_created(e), e->now);
-    if (state_is_collection(e->state) &&
-        collection_next_due(store_edit_value(e).data, store_edit_value(e).len) != HASHED_NEVER)
+    if (state_is_collection(e->state) && collection_next_due(store_edit_value(e).data) != COLLECTION_NEVER)
         item->clock_ms = e->now.ms;
     if (item->timed)
         item->left_ms = since(e->expires, e->now).ms;
@@ -377,6 +376,21 @@ enum store_status wire_item_store(struct store *store, struct store_local *local
     return status;
 }
 
+bool wire_item_unshare(struct carried *c)
+{
+    struct wire_item *item = &c->wire_item;
+    struct blob *blob = NULL;
+
+    /* A collection without `backing` would be taken for one from another node. */
+    if (state_is_collection(item->state) ? (blob = blob_new(item->value.len)) == NULL
+                                         : (c->copy = malloc(item->value.len + 1)) == NULL)
+        return false;
+    item->value.data = memcpy(blob != NULL ? blob->data : c->copy, item->value.data, item->value.len);
+    blob_unpin(&item->backing);
+    item->backing = blob;
+    return true;
+}
+
 bool wire_item_carry(struct store_edit *e, span earlier, struct carried *c)
 {
     struct wire_item *item = &c->wire_item;
@@ -386,17 +400,15 @@ bool wire_item_carry(struct store_edit *e, span earlier, struct carried *c)
         return false;
     c->copy = NULL;
     shifts = item->clock_ms != 0 && earlier.ms != 0;
-    if (e->blob != NULL && !e->packed &&
-        (!shifts || (item->value.len > PACKED_MAX && blob_is_sole(e->blob)))) {
-        if (shifts)
-            hashed_shift_moments(store_edit_bytes(e), (double)-earlier.ms);
+    if (e->blob != NULL && !e->packed && (!shifts || blob_is_sole(e->blob))) {
         blob_pin(e->blob);
         item->backing = e->blob;
-    } else if ((c->copy = malloc(item->value.len + 1)) != NULL) {
-        item->value.data = memcpy(c->copy, item->value.data, item->value.len);
-    } else {
+    } else if (!wire_item_unshare(c)) {
         return false;
     }
+    if (shifts)
+        collection_shift_moments(item->backing->data + (item->value.data - item->backing->data),
+                                 (double)-earlier.ms);
     item->carried_at = e->now;
     item->trip = (struct wire_item_trip){
         .handed = true, .has_room = true, .is_local = true, .rank = store_edit_rank(e)};

@@ -72,7 +72,8 @@ uint8_t *wire_item_put_tail(uint8_t *to, const struct wire_item *wire_item);
 bool wire_item_take(struct slice *bytes, struct wire_item *wire_item);
 
 /* Describes the item of an open edit: a normal item, one in its grace, or a pending one. Returns false if
- * there is no item. The wire item is valid while the edit is open. */
+ * there is no item. The wire item is valid while the edit is open. To send a dense collection, convert it
+ * (collection/portable.h). */
 bool wire_item_of(struct store_edit *edit, struct wire_item *wire_item);
 /* Returns the `age_ms` of a key with this result of store_edit_created(). */
 uint32_t wire_item_age_at(instant created, instant now);
@@ -103,6 +104,8 @@ struct carried {
  * `earlier`. A large value is not copied, so the caller must drop the item. Returns false also if memory is
  * short. */
 bool wire_item_carry(struct store_edit *edit, span earlier, struct carried *carried);
+/* Replaces the value by a copy, which no other holder can change. Returns false if memory is short. */
+bool wire_item_unshare(struct carried *carried);
 void wire_item_release(struct carried *carried);
 /* Stores such a wire item in this database, unless the key exists there. */
 enum store_status wire_item_put_down(struct store *store, struct store_local *local,

@@ -131,7 +131,7 @@ static bool may_pack(uint8_t state, struct slice value)
         return false;
     /* The store looks into hashes that have fields with a time to live. */
     return state == ITEM_LIVE || (state == ITEM_COLLECTION && value.len <= STORE_COLLECTION_PACKED_MAX &&
-                                  isinf(collection_next_due(value.data, value.len)));
+                                  isinf(collection_next_due(value.data)));
 }
 
 const struct dictionary *packing_dictionary(const struct shard *s, struct slice key)

@@ -332,10 +332,10 @@ static void add_score(struct parts *p, struct slice value)
 
 static void expire_field(struct parts *p, const struct reading *r, struct slice field)
 {
-    double moment = HASHED_NEVER;
+    double moment = COLLECTION_NEVER;
 
     (void)reading_find_until(r, field, NULL, &moment);
-    if (moment == HASHED_NEVER)
+    if (moment == COLLECTION_NEVER)
         return;
     begin_request(p, "HPEXPIREAT");
     add_number(p, (uint64_t)clock_to_unix(instant_of_moment(moment)).ms);
@@ -349,10 +349,10 @@ static void send_members(struct parts *p, const struct reading *r, enum payload_
                          const char *command)
 {
     struct slice member, value;
-    uint32_t at = 0;
+    struct members m;
 
     create_with_placeholder(p, type);
-    while (goes_on(p) && reading_next(r, &at, &member, &value)) {
+    for (reading_walk(r, &m); goes_on(p) && members_next(&m, &member, &value);) {
         continue_request(p, command);
         if (type == PAYLOAD_SORTED)
             add_score(p, value);

@@ -10,7 +10,7 @@ sys.path.insert(1, str(Path(__file__).resolve().parents[2]))
 from lib.client import Client  # noqa: E402
 from lib.resp import ReplyError  # noqa: E402
 
-SIZES = [1, 17, 60, 100, 127, 128, 129, 200, 513, 1500]
+SIZES = [1, 17, 60, 100, 127, 128, 129, 200, 513, 1024, 1025, 1500]
 NAMES = [lambda n: str(n - 50), lambda n: f"member:{n}", lambda n: str(n) if n % 40 else f"x{n}", lambda n: f"{n:040}",
          lambda n: str(2**62 + n)]
 client = Client(int(sys.argv[1]), text=True, raises=False)
@@ -50,12 +50,12 @@ def try_sets(name):
     for key, members in lists.items():
         assert client.pipeline([("DEL", key), ("SADD", key, *members[:9], *members, *members)])[1] == len(members)
     check_set("a", a)
-    for command, keys, members in ("SUNION", "abc", a | b | c), ("SINTER", "ab", a & b), ("SINTER", "a", a):
+    for command, keys, members in ("SUNION", "abc", a | b | c), ("SINTER", "ab", a & b), ("SINTER", "a", a), \
+            ("SDIFF", "abc", a - b - c), ("SDIFF", "az", a):
         assert sorted(client(command, *keys)) == sorted(members)
         assert client(command + "STORE", "result", *keys) == len(members)
-        if members:
+        if members and (command != "SDIFF" or len(a) <= 200):  # a larger set keeps its encoding when members are removed
             check_set("result", members)
-    assert sorted(client("SDIFF", "a", "b", "c")) == sorted(a - b - c)
     for limit in 1, 3, 50, 5000:
         assert client("SINTERCARD", 3, "a", "b", "c", "LIMIT", limit) == min(limit, len(a & b & c))
     restore("a")
@@ -83,8 +83,9 @@ def try_sorted_sets(name):
 def try_hashes(name):
     fields = {member: rng.choice(NAMES)(100000) for member in some_members(name)}
     timed = rng.sample(list(fields), rng.randrange(2))
-    client.pipeline([("DEL", "a"), ("HSET", "a", *[word for pair in fields.items() for word in pair]),
-                     *[("HEXPIRE", "a", 5000, "FIELDS", 1, field) for field in timed]])
+    pairs = [*[(field, "old") for field in list(fields)[:rng.choice([0, 9])]], *fields.items()]
+    assert client.pipeline([("DEL", "a"), ("HSET", "a", *[word for pair in pairs for word in pair]),
+                            *[("HEXPIRE", "a", 5000, "FIELDS", 1, field) for field in timed]])[1] == len(fields)
     restore("a")
     assert client("HMGET", "result", *fields) == list(fields.values()) and client("HLEN", "result") == len(fields)
     assert [field for field, ttl in zip(fields, client("HTTL", "result", "FIELDS", len(fields), *fields)) if ttl > 0] == timed

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
-#include "server/collection/hashed.h"
+#include "server/collection/member_walk.h"
 #include "server/collection/packed.h"
 
 enum { NAMES = 3000, ROOM = 8 << 20 };
@@ -69,7 +69,8 @@ struct subject {
 static void compare(struct subject *s)
 {
     struct slice member, value;
-    uint32_t at = 0, seen = 0;
+    struct members walk;
+    uint32_t seen = 0;
     char text[300];
 
     if (collection_is_hashed(s->image)) {
@@ -79,15 +80,15 @@ static void compare(struct subject *s)
         while (next != 0)
             next = hashed_load_next(s->image, next);
     } else
-        assert_true(count == 0 || packed_is_valid(s->image, s->len));
+        dense_check(s->image);
     assert_int_equal(collection_count(s->image), count);
     for (uint32_t i = 0; i < NAMES; i++) {
         model[i].seen = false;
-        assert_int_equal(collection_find(s->image, s->len, name_of(i, text), &value), model[i].there);
+        assert_int_equal(collection_find(s->image, name_of(i, text), &value), model[i].there);
         if (model[i].there)
             assert_true(slice_equals(value, value_of(&model[i], s->has_values)));
     }
-    while (collection_next(s->image, s->len, &at, &member, &value)) {
+    for (members_begin(&walk, s->image, MEMBERS_ALL); members_next(&walk, &member, &value);) {
         struct model *m = &model[index_of(member)];
 
         assert_true(m->there && !m->seen && slice_equals(value, value_of(m, s->has_values)));
@@ -101,11 +102,12 @@ static void become_hashed(struct subject *s)
 {
     uint8_t *to = malloc(ROOM);
     struct slice member, value;
-    uint32_t at = 0;
+    struct dense_walk walk;
 
-    hashed_make(to, hashed_size(s->image[0], s->len + 12 * count, count), s->image[0], s->image[1], rng);
-    while (collection_next(s->image, s->len, &at, &member, &value))
-        assert_int_equal(hashed_set(to, member, value), HASHED_NEW);
+    dense_walk_begin(&walk, s->image, 0);
+    hashed_make(to, dense_hashed_size(walk, 0), s->image[0], s->image[1] & COLLECTION_ENCODING, rng);
+    while (dense_walk_next(&walk, &member, &value))
+        assert_int_equal(hashed_set(to, member, value), COLLECTION_NEW);
     free(s->image);
     s->image = to;
 }
@@ -127,24 +129,25 @@ static void set(struct subject *s, uint32_t i)
     value = value_of(m, s->has_values);
     count += !was_there;
     if (!collection_is_hashed(s->image)) {
-        enum packed_set how = packed_set(s->image, &s->len, name, value);
+        size_t room = PACKED_MAX;
+        enum collection_set how = dense_set(s->image, &room, name, value, COLLECTION_NEVER);
 
-        if (how != PACKED_FULL) {
-            assert_int_equal(how == PACKED_NEW, !was_there);
+        if (how != COLLECTION_FULL) {
+            assert_int_equal(how == COLLECTION_NEW, !was_there);
             return;
         }
         become_hashed(s);
     }
-    enum hashed_set how = hashed_set(s->image, name, value);
-    if (how == HASHED_FULL) {
-        size_t size = hashed_wants(s->image, name, value, HASHED_NEVER);
+    enum collection_set how = hashed_set(s->image, name, value);
+    if (how == COLLECTION_FULL) {
+        size_t size = hashed_wants(s->image, name, value, COLLECTION_NEVER);
 
         assert_true(size > 0 && size <= ROOM);
         hashed_lengthen(s->image, size);
         how = hashed_set(s->image, name, value);
     }
-    assert_int_not_equal(how, HASHED_FULL);
-    is_new = how == HASHED_NEW;
+    assert_int_not_equal(how, COLLECTION_FULL);
+    is_new = how == COLLECTION_NEW;
     assert_int_equal(is_new, !was_there);
 }
 
@@ -157,7 +160,7 @@ static void unset(struct subject *s, uint32_t i)
     model[i].there = false;
     count -= was_there;
     if (!collection_is_hashed(s->image)) {
-        assert_int_equal(packed_remove(s->image, &s->len, name), was_there);
+        assert_int_equal(dense_remove(s->image, name), was_there);
         return;
     }
     assert_int_equal(hashed_remove(s->image, name), was_there);
@@ -172,7 +175,7 @@ static void begin(struct subject *s, enum collection_kind kind, uint64_t seed)
     memset(model, 0, sizeof model);
     count = 0;
     *s = (struct subject){.image = malloc(PACKED_MAX), .has_values = kind == COLLECTION_HASH};
-    s->len = packed_make(s->image, kind);
+    dense_make(s->image, kind, 0);
 }
 
 static void collections_agree_with_a_simple_list(void **state)
@@ -312,7 +315,7 @@ static void a_scan_of_more_buckets_than_its_cursor_can_name_returns_all_members(
     hashed_make(image, size, COLLECTION_SET, 0, 1);
     for (uint32_t i = 0; i < MEMBERS; i++)
         assert_int_equal(hashed_set(image, (struct slice){(uint8_t *)&i, sizeof i}, (struct slice){0}),
-                         HASHED_NEW);
+                         COLLECTION_NEW);
     while ((cursor = hashed_scan(image, cursor, count_member, &seen)) != 0)
         assert_true(cursor <= INT32_MAX);
     assert_int_equal(seen, MEMBERS);
@@ -388,10 +391,16 @@ static void a_small_hash_is_valid_with_fields_and_values_of_any_length(void **st
     (void)state;
     memset(text, 'x', sizeof text);
     for (size_t n = 0; n <= sizeof text; n++) {
-        size_t len = packed_make(run, COLLECTION_HASH);
+        struct slice both = {text, n}, sent, value;
+        uint8_t arrived[PACKED_MAX];
+        struct packed_writer w;
 
-        assert_int_equal(packed_set(run, &len, (struct slice){text, n}, (struct slice){text, n}), PACKED_NEW);
-        assert_true(packed_is_valid(run, len));
+        packed_begin(&w, run, COLLECTION_HASH, 0);
+        assert_true(packed_add(&w, both, both, COLLECTION_NEVER));
+        sent = (struct slice){run, packed_end(&w)};
+        assert_true(collection_arrival_size(sent) > 0);
+        assert_true(collection_arrive(arrived, collection_arrival_size(sent), sent, 0));
+        assert_true(collection_find(arrived, both, &value) && slice_equals(value, both));
     }
 }
 

@@ -1,4 +1,4 @@
-/* test_field_ttls.c - compares the expiry of fields, in both layouts, with a simple list. */
+/* test_field_ttls.c - compares the expiry of fields, in a hash with an index, with a simple list. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -7,7 +7,8 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
-#include "server/collection/field_ttls.h"
+#include "server/collection/hashed.h"
+#include "server/collection/packed.h"
 
 enum { NAMES = 700, MOMENTS = 1000, ROOM = 1 << 20 };
 
@@ -41,7 +42,7 @@ static struct slice value_of(uint32_t i)
 
 static void compare(const uint8_t *image)
 {
-    double now = roll(MOMENTS), least = HASHED_NEVER, moment;
+    double now = roll(MOMENTS), least = COLLECTION_NEVER, moment;
     uint32_t count = 0, overdue = 0;
     struct slice value, field;
     char text[16];
@@ -59,7 +60,7 @@ static void compare(const uint8_t *image)
     assert_int_equal(hashed_count(image), count);
     assert_int_equal(hashed_overdue(image, now), overdue);
     assert_true(hashed_next_due(image, &field) == least);
-    assert_true(least == HASHED_NEVER || model[atoi((const char *)field.data)].moment == least);
+    assert_true(least == COLLECTION_NEVER || model[atoi((const char *)field.data)].moment == least);
 }
 
 static void set(uint8_t *image, uint32_t i)
@@ -70,10 +71,10 @@ static void set(uint8_t *image, uint32_t i)
     if (!model[i].there || roll(2))
         model[i].len = roll(5) ? roll(20) : roll(400);
     model[i].there = true;
-    model[i].moment = roll(3) ? roll(MOMENTS) : HASHED_NEVER;
+    model[i].moment = roll(3) ? roll(MOMENTS) : COLLECTION_NEVER;
     name = name_of(i, text);
     value = value_of(i);
-    while (hashed_set_until(image, name, value, model[i].moment) == HASHED_FULL) {
+    while (hashed_set_until(image, name, value, model[i].moment) == COLLECTION_FULL) {
         size_t size = hashed_wants(image, name, value, model[i].moment);
 
         assert_true(size > 0 && size <= ROOM);
@@ -110,7 +111,7 @@ static void large_hashes_find_the_field_that_expires_next(void **state)
     for (uint32_t i = 0; i < NAMES; i++)
         model[i].moment += 5000;
     compare(other);
-    while (hashed_next_due(other, &field) != HASHED_NEVER) {
+    while (hashed_next_due(other, &field) != COLLECTION_NEVER) {
         model[atoi((const char *)field.data)].there = false;
         assert_true(hashed_remove(other, field));
     }
@@ -119,68 +120,30 @@ static void large_hashes_find_the_field_that_expires_next(void **state)
     free(other);
 }
 
-static void small_hashes_store_expiries_behind_the_fields(void **state)
-{
-    double moments[PACKED_COUNT_MAX], again[PACKED_COUNT_MAX];
-    uint8_t run[PACKED_MAX], there[PACKED_MAX];
-    size_t len = packed_make(run, COLLECTION_HASH), joint_keys;
-    struct slice value;
-    char text[16];
-
-    (void)state;
-    for (uint32_t i = 0; i < 10; i++) {
-        model[i].len = i;
-        packed_set(run, &len, name_of(i, text), value_of(i));
-    }
-    assert_int_equal(moments_part(run, len, moments), len);
-    assert_int_equal(moments_join(run, len, moments), len); /* no field expires */
-    for (uint32_t i = 0; i < 10; i += 2)
-        moments[i] = 100 + i;
-    joint_keys = moments_join(run, len, moments);
-    assert_int_equal(joint_keys, len + 10 * sizeof(double));
-    assert_true(packed_is_valid(run, joint_keys));
-    assert_true(collection_next_due(run, joint_keys) == 100);
-    assert_true(collection_arrive(there, joint_keys, (struct slice){run, joint_keys}, -50));
-    assert_true(collection_next_due(there, joint_keys) == 50);
-
-    assert_int_equal(moments_part(run, joint_keys, again), len);
-    assert_memory_equal(again, moments, sizeof moments);
-    assert_int_equal(moments_expire(run, &len, again, 104), 3);
-    assert_int_equal(collection_count(run), 7);
-    for (uint32_t i = 0; i < 10; i++) {
-        int place = moments_place(run, len, name_of(i, text));
-
-        assert_int_equal(place >= 0, i % 2 == 1 || i > 4);
-        if (place < 0)
-            continue;
-        assert_true(again[place] == moments[i]);
-        assert_true(collection_find(run, len, name_of(i, text), &value) && slice_equals(value, value_of(i)));
-    }
-}
-
 static void invalid_expiries_are_refused(void **state)
 {
-    double moments[PACKED_COUNT_MAX] = {5}, nothing = NAN;
     uint8_t run[PACKED_MAX];
-    size_t len = packed_make(run, COLLECTION_HASH);
+    struct packed_writer w;
+    double nothing = NAN;
+    size_t len;
 
     (void)state;
-    packed_set(run, &len, slice_of("a"), slice_of("b"));
-    len = moments_join(run, len, moments);
-    assert_true(packed_is_valid(run, len));
-    assert_false(packed_is_valid(run, len - 1));
+    packed_begin(&w, run, COLLECTION_HASH, 0);
+    packed_add(&w, slice_of("a"), slice_of("b"), 5);
+    len = packed_end(&w);
+    assert_true(collection_arrival_size((struct slice){run, len}) > 0);
+    assert_int_equal(collection_arrival_size((struct slice){run, len - 1}), 0);
     run[0] = COLLECTION_SET;
-    assert_false(packed_is_valid(run, len));
+    assert_int_equal(collection_arrival_size((struct slice){run, len}), 0);
     run[0] = COLLECTION_HASH;
     memcpy(run + len - sizeof nothing, &nothing, sizeof nothing);
-    assert_false(packed_is_valid(run, len));
+    assert_int_equal(collection_arrival_size((struct slice){run, len}), 0);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(large_hashes_find_the_field_that_expires_next),
-        cmocka_unit_test(small_hashes_store_expiries_behind_the_fields),
         cmocka_unit_test(invalid_expiries_are_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -8,7 +8,6 @@
 #include <cmocka.h>
 
 #include "server/collection/chain.h"
-#include "server/collection/packed.h"
 
 enum { ELEMENTS_MAX = 4000, ROOM = 8 << 20, TEXT_MAX = 9000 };
 

@@ -81,12 +81,12 @@ static void become_hashed(struct subject *s)
 {
     uint8_t *to = malloc(ROOM);
     struct slice member, value;
-    uint32_t at = 0;
+    struct dense_walk walk;
 
-    hashed_make(to, hashed_size(s->image[0], s->len, collection_count(s->image)), s->image[0], s->image[1],
-                rng);
-    while (collection_next(s->image, s->len, &at, &member, &value))
-        assert_int_equal(hashed_set(to, member, value), HASHED_NEW);
+    dense_walk_begin(&walk, s->image, 0);
+    hashed_make(to, dense_hashed_size(walk, 0), s->image[0], s->image[1] & COLLECTION_ENCODING, rng);
+    while (dense_walk_next(&walk, &member, &value))
+        assert_int_equal(hashed_set(to, member, value), COLLECTION_NEW);
     free(s->image);
     s->image = to;
 }
@@ -99,27 +99,28 @@ static void set(struct subject *s, struct entry *e, double score)
     e->there = true;
     e->score = score;
     if (!collection_is_hashed(s->image)) {
-        enum packed_set how = packed_set(s->image, &s->len, e->member, value);
+        size_t room = PACKED_MAX;
+        enum collection_set how = dense_set(s->image, &room, e->member, value, COLLECTION_NEVER);
 
-        if (how != PACKED_FULL) {
-            assert_int_equal(how == PACKED_KNOWN, was_there);
+        if (how != COLLECTION_FULL) {
+            assert_int_equal(how == COLLECTION_KNOWN, was_there);
             return;
         }
         become_hashed(s);
     }
-    enum hashed_set how = hashed_set(s->image, e->member, value);
-    if (how == HASHED_FULL) {
+    enum collection_set how = hashed_set(s->image, e->member, value);
+    if (how == COLLECTION_FULL) {
         hashed_check(s->image);
-        hashed_lengthen(s->image, hashed_wants(s->image, e->member, value, HASHED_NEVER));
+        hashed_lengthen(s->image, hashed_wants(s->image, e->member, value, COLLECTION_NEVER));
         how = hashed_set(s->image, e->member, value);
     }
-    assert_int_equal(how, was_there ? HASHED_KNOWN : HASHED_NEW);
+    assert_int_equal(how, was_there ? COLLECTION_KNOWN : COLLECTION_NEW);
 }
 
 static void unset(struct subject *s, struct entry *e)
 {
     if (!collection_is_hashed(s->image)) {
-        assert_int_equal(packed_remove(s->image, &s->len, e->member), e->there);
+        assert_int_equal(dense_remove(s->image, e->member), e->there);
     } else {
         assert_int_equal(hashed_remove(s->image, e->member), e->there);
         size_t shorter = hashed_could_be(s->image);
@@ -136,7 +137,7 @@ static void compare_walk(const struct subject *s, uint32_t rank, bool back)
     struct slice member, value;
     struct sorted_walk walk;
 
-    sorted_walk_begin(&walk, s->image, s->len, rank, back);
+    sorted_walk_begin(&walk, s->image, rank, back);
     while (rank < count) {
         assert_true(sorted_walk_next(&walk, &member, &value));
         assert_true(slice_equals(member, sorted[rank]->member) && score_of(value) == sorted[rank]->score);
@@ -151,17 +152,17 @@ static void compare_places(const struct subject *s, uint32_t rank)
         .by = SORTED_BY_BOTH, .score = sorted[rank]->score, .member = sorted[rank]->member};
     uint32_t first = rank, behind = rank;
 
-    assert_int_equal(sorted_before(s->image, s->len, &place), rank);
+    assert_int_equal(sorted_before(s->image, &place), rank);
     while (first > 0 && sorted[first - 1]->score == place.score)
         first--;
     while (behind < count && sorted[behind]->score == place.score)
         behind++;
     place.by = SORTED_BY_SCORE;
-    assert_int_equal(sorted_before(s->image, s->len, &place), first);
+    assert_int_equal(sorted_before(s->image, &place), first);
     place.behind = true;
-    assert_int_equal(sorted_before(s->image, s->len, &place), behind);
+    assert_int_equal(sorted_before(s->image, &place), behind);
     place.by = SORTED_BY_NOTHING;
-    assert_int_equal(sorted_before(s->image, s->len, &place), count);
+    assert_int_equal(sorted_before(s->image, &place), count);
 }
 
 static void compare(const struct subject *s)
@@ -171,7 +172,7 @@ static void compare(const struct subject *s)
     if (collection_is_hashed(s->image))
         hashed_check(s->image);
     else
-        assert_true(count == 0 || packed_is_valid(s->image, s->len));
+        dense_check(s->image);
     compare_walk(s, 0, false);
     if (count == 0)
         return;
@@ -192,7 +193,7 @@ static void sorted_sets_agree_with_a_sorted_array(void **state)
         uint32_t names = seed % 2 ? NAMES : 60, scores = seed % 3 ? 10000 : 3;
 
         begin(seed);
-        s.len = packed_make(s.image, COLLECTION_SORTED);
+        dense_make(s.image, COLLECTION_SORTED, 0);
         for (unsigned phase = 0; phase < 8; phase++) {
             for (unsigned step = 0; step < names; step++) {
                 struct entry *e = &entries[roll(names)];
@@ -222,7 +223,7 @@ static void ascending_scores_do_not_make_the_tree_deeper(void **state)
         struct subject s = {.image = malloc(PACKED_MAX)};
 
         begin(1);
-        s.len = packed_make(s.image, COLLECTION_SORTED);
+        dense_make(s.image, COLLECTION_SORTED, 0);
         for (uint32_t i = 0; i < NAMES; i++)
             set(&s, &entries[i], back ? -(double)i : i);
         compare(&s);
@@ -238,17 +239,20 @@ static void ascending_scores_do_not_make_the_tree_deeper(void **state)
 static void small_images_must_be_sorted(void **state)
 {
     uint8_t run[PACKED_MAX];
-    size_t len = packed_make(run, COLLECTION_SORTED);
     double one = 1, two = 2, none = 0.0 / 0.0;
+    struct packed_writer w;
+    size_t len;
 
     (void)state;
-    packed_set(run, &len, slice_of("b"), value_of(&two));
-    packed_set(run, &len, slice_of("a"), value_of(&one));
-    assert_int_equal(collection_arrival_size((struct slice){run, len}), len);
+    packed_begin(&w, run, COLLECTION_SORTED, 0);
+    packed_add(&w, slice_of("a"), value_of(&one), COLLECTION_NEVER);
+    packed_add(&w, slice_of("b"), value_of(&two), COLLECTION_NEVER);
+    len = packed_end(&w);
+    assert_true(collection_arrival_size((struct slice){run, len}) > 0);
     memcpy(run + len - sizeof two, &none, sizeof none);
     assert_int_equal(collection_arrival_size((struct slice){run, len}), 0);
     memcpy(run + len - sizeof two, &one, sizeof one);
-    assert_int_equal(collection_arrival_size((struct slice){run, len}), len);
+    assert_true(collection_arrival_size((struct slice){run, len}) > 0);
     run[PACKED_HEAD + 1] = 'c'; /* two members with the same score, and "c" stands before "b" */
     assert_int_equal(collection_arrival_size((struct slice){run, len}), 0);
 }
@@ -260,7 +264,7 @@ static void the_tree_of_large_images_is_built_again(void **state)
 
     (void)state;
     begin(3);
-    s.len = packed_make(s.image, COLLECTION_SORTED);
+    dense_make(s.image, COLLECTION_SORTED, 0);
     for (uint32_t i = 0; i < 500; i++)
         set(&s, &entries[i], roll(100));
     s.len = ((struct hashed *)(void *)s.image)->heap.size;

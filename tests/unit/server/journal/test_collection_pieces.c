@@ -22,7 +22,7 @@
 #include "server/worker.h"
 #include "tests/unit/support/long.h"
 
-enum { WORDS_MAX = 16, JOB_BYTES = 820 /* four of these leave a fifth of a chunk empty */ };
+enum { WORDS_MAX = 20, JOB_BYTES = 820 /* four of these leave a fifth of a chunk empty */ };
 
 static char dir[32];
 static struct server *server;
@@ -271,14 +271,15 @@ static void test_lists(void **state)
                         {"RPUSH k:aa %u@ @ @ @ @ @ @ @ @ @ @", "RPUSH k:aa @", "LPOP k:aa", "LPOP k:aa 40"}});
 }
 
+/* Most hashes and sets get enough members for an index, because dense ones are recorded as a whole. */
 static void test_hashes(void **state)
 {
     (void)state;
-    play(&(struct kind){"HSET k:aa %u @ # @",
+    play(&(struct kind){"HSET k:aa %u @ # @ a@ 1 b@ 2 c@ 3 d@ 4 e@ 5 f@ 6",
                         "HSET k:aa 0 real",
                         {"HSET k:aa # @", "HSET k:aa new%u @", "HDEL k:aa # # # # #", "HINCRBY k:aa n# 1",
                          "HDEL k:aa 0", "HSET k:aa 0 @"}});
-    play(&(struct kind){"HSET k:aa %u @ # @",
+    play(&(struct kind){"HSET k:aa %u @ # @ a@ 1 b@ 2 c@ 3 d@ 4 e@ 5 f@ 6",
                         "HEXPIRE k:aa 5000 FIELDS 8 0 # # # # # # #",
                         {"HSET k:aa # @", "HDEL k:aa # # #", "HEXPIRE k:aa 9# FIELDS 3 # # 0",
                          "HPERSIST k:aa FIELDS 3 # # #", "HEXPIRE k:aa 0 FIELDS 1 #"}});
@@ -287,7 +288,7 @@ static void test_hashes(void **state)
 static void test_sets(void **state)
 {
     (void)state;
-    play(&(struct kind){"SADD k:aa %u 1%u000 @",
+    play(&(struct kind){"SADD k:aa %u 1%u000 @ a@ b@ c@ d@ e@",
                         "SADD k:aa #",
                         {"SADD k:aa # @", "SREM k:aa # # #", "SPOP k:aa", "SPOP k:aa #", "SADD k:aa 0",
                          "SREM k:aa 0", "SMOVE k:aa k:bb #", "SADD k:aa @ @ @ @ @ @ @ @ @ @ @ @"}});

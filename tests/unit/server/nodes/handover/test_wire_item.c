@@ -209,36 +209,43 @@ static void a_large_value_is_moved(void **state)
     free(large);
 }
 
+static size_t put_small_hash(uint8_t run[PACKED_MAX])
+{
+    struct packed_writer w;
+
+    packed_begin(&w, run, COLLECTION_HASH, 0);
+    assert_true(packed_add(&w, slice_of("a"), slice_of("1"), COLLECTION_NEVER));
+    return packed_end(&w);
+}
+
 /* Small and large collections. Each node hashes their members with a seed of its own. */
 static void a_collection_is_moved(void **state)
 {
-    enum { FIELDS = 400, SIZE = 32768 };
+    enum { FIELDS = 1400, SIZE = 65536 };
     uint8_t run[PACKED_MAX], *image = malloc(SIZE), text[20];
-    size_t len = packed_make(run, COLLECTION_HASH);
+    size_t len = put_small_hash(run);
     struct slice value;
 
     (void)state;
-    assert_int_equal(packed_set(run, &len, slice_of("a"), slice_of("1")), PACKED_NEW);
     put_there("small", (struct store_value){.head = {run, len}, .state = ITEM_COLLECTION});
     move("small", noon);
     struct store_edit e = open_at(&to, "small", noon);
     assert_int_equal(e.state, ITEM_COLLECTION);
-    assert_true(collection_find(store_edit_value(&e).data, store_edit_value(&e).len, slice_of("a"), &value));
+    assert_true(collection_find(store_edit_value(&e).data, slice_of("a"), &value));
     assert_true(slice_equals(value, slice_of("1")));
     store_edit_end(&e);
 
     hashed_make(image, SIZE, COLLECTION_HASH, 0, 1);
     for (uint64_t i = 0; i < FIELDS; i++)
         assert_int_equal(hashed_set(image, (struct slice){text, u64_to_text(text, i)}, slice_of("v")),
-                         HASHED_NEW);
+                         COLLECTION_NEW);
     put_there("large", (struct store_value){.head = {image, SIZE}, .state = ITEM_COLLECTION});
     free(image);
     move("large", noon);
     e = open_at(&to, "large", noon);
     hashed_check(store_edit_value(&e).data);
     assert_int_equal(collection_count(store_edit_value(&e).data), FIELDS);
-    assert_true(
-        collection_find(store_edit_value(&e).data, store_edit_value(&e).len, slice_of("399"), &value));
+    assert_true(collection_find(store_edit_value(&e).data, slice_of("399"), &value));
     store_edit_end(&e);
 }
 
@@ -256,7 +263,7 @@ static void a_full_collection_is_moved(void **state)
         struct store_edit e;
 
         hashed_make(image, SIZE, kind, 0, 1);
-        while (hashed_set(image, (struct slice){text, u64_to_text(text, members)}, value) == HASHED_NEW)
+        while (hashed_set(image, (struct slice){text, u64_to_text(text, members)}, value) == COLLECTION_NEW)
             members++;
         put_there("full", (struct store_value){.head = {image, SIZE}, .state = ITEM_COLLECTION});
         free(image);
@@ -275,11 +282,10 @@ static void a_full_collection_is_moved(void **state)
 static void a_damaged_collection_is_refused(void **state)
 {
     uint8_t run[PACKED_MAX];
-    size_t len = packed_make(run, COLLECTION_HASH);
+    size_t len = put_small_hash(run);
     struct wire_item wire_item = {.key = slice_of("k"), .db = 3, .state = ITEM_COLLECTION};
 
     (void)state;
-    packed_set(run, &len, slice_of("a"), slice_of("1"));
     run[len - 2] = 200; /* longer than the remaining bytes */
     wire_item.value = (struct slice){run, len};
     assert_int_equal(wire_item_store(to.store, to.local, &wire_item, noon, 0, NULL), STORE_TOO_BIG);
