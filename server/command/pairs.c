@@ -26,9 +26,17 @@ struct taken_value {
 
 enum load_status { LOADED, NOT_THERE, NO_MEMORY };
 
-/* Copies a filter, which is changed in place, so two keys must not share it. They may share it only during a
- * move. Two keys can share a large collection, because the first change of one of them copies it
- * (writing_own()). */
+/* A filter is changed in place, so two keys must not share it, except during a move. They can share a
+ * collection, because the first change of one of them copies it (writing_own()). But that change first waits
+ * for the other key as if it were a reader, which takes longer than a copy unless the collection is huge. */
+static bool needs_copy(const struct store_edit *edit)
+{
+    enum { HUGE_BYTES = 8 << 20 };
+
+    return state_is_filter(edit->state) ||
+           (state_is_collection(edit->state) && edit->stored.len < HUGE_BYTES);
+}
+
 static bool copy_bytes(struct taken_value *taken, struct slice value)
 {
     if ((taken->blob = blob_new(value.len)) == NULL)
@@ -59,7 +67,7 @@ static enum load_status take_value(struct exec *x, const struct key *from, bool 
                                            .tags = &taken->tags};
         store_edit_tags(&edit, &taken->tags);
         status = LOADED;
-        if (state_is_filter(edit.state) && edit.blob != NULL && !moves) {
+        if (edit.blob != NULL && !moves && needs_copy(&edit)) {
             status = copy_bytes(taken, store_edit_value(&edit)) ? LOADED : NO_MEMORY;
         } else if (edit.blob != NULL) {
             blob_pin(edit.blob);
