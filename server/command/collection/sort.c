@@ -9,7 +9,7 @@
 #include "cluster/slot.h"
 #include "server/core/hooks.h"
 #include "server/core/state.h"
-#include "server/collection/sorted.h"
+#include "server/collection/order.h"
 #include "server/command/collection/elements.h"
 #include "server/command/handlers.h"
 #include "server/command/refuse.h"
@@ -214,8 +214,12 @@ static struct slice placed(const struct sort *s, struct place place)
 
 static void add_item(struct sort *s, struct slice element)
 {
-    s->items[s->count++].element_at = (struct place){s->bytes.len, element.len};
-    out_append(&s->bytes, element.data, element.len);
+    uint8_t *to = out_room(&s->bytes, piece_size(element.len)); /* order_sort() needs the length there */
+
+    if (to == NULL)
+        return;
+    out_commit(&s->bytes, piece_put(to, element));
+    s->items[s->count++].element_at = (struct place){s->bytes.len - element.len, element.len};
 }
 
 /* Copies the elements in their present order. If the client does not want them sorted, DESC reverses this
@@ -313,13 +317,54 @@ static bool weigh(struct sort *s)
     return true;
 }
 
-static int by_score(const void *a, const void *b)
+static void order_numbers(const struct sort *s, struct order_entry *entries, uint32_t count)
 {
-    const struct sorted_item *l = a, *r = b;
+    order_sort(entries, count, entries + s->count, s->bytes.data, order_compare_bytes);
+}
 
-    if (l->score != r->score)
-        return l->score < r->score ? -1 : 1;
-    return slice_compare(&l->element, &r->element);
+/* With LIMIT, most entries need not be sorted: those that come behind the last wanted one even in a sample.
+ * Returns how many are left. */
+static uint32_t drop_unwanted(const struct sort *s, struct order_entry *entries)
+{
+    enum { SAMPLE_PART = 8 };
+    uint64_t wanted = (uint64_t)(s->first > 0 ? s->first : 0) + (uint64_t)s->max;
+    uint32_t sample = s->count / SAMPLE_PART, left = 0;
+    double last;
+
+    if (s->max <= 0 || wanted > sample / 2)
+        return s->count;
+    order_numbers(s, entries, sample);
+    last = entries[s->down ? sample - wanted : wanted - 1].score;
+    for (uint32_t i = 0; i < s->count; i++) {
+        entries[left] = entries[i];
+        left += s->down ? entries[i].score >= last : entries[i].score <= last;
+    }
+    return left;
+}
+
+/* Afterwards, only the elements of the items are valid. Returns false if there is no memory. */
+static bool sort_by_numbers(struct sort *s)
+{
+    struct order_entry *entries = malloc(((size_t)s->count + s->count / 2) * sizeof *entries);
+    uint32_t left;
+
+    if (entries == NULL || s->bytes.len > UINT32_MAX) {
+        free(entries);
+        return false;
+    }
+    for (uint32_t i = 0; i < s->count; i++) {
+        struct place element = s->items[i].element_at;
+
+        entries[i] =
+            (struct order_entry){.score = s->items[i].score,
+                                 .piece = (uint32_t)(element.at + element.len - piece_size(element.len))};
+    }
+    order_numbers(s, entries, left = drop_unwanted(s, entries));
+    for (uint32_t i = 0; i < left; i++)
+        piece_get(s->bytes.data + entries[s->down ? left - 1 - i : i].piece, &s->items[i].element);
+    s->count = left;
+    free(entries);
+    return true;
 }
 
 /* Elements without a value come first. */
@@ -347,16 +392,6 @@ static int by_text_down(const void *a, const void *b)
     int order = compare_weights(b, a);
 
     return order != 0 ? order : by_place(a, b);
-}
-
-static void turn_round(struct sort *s)
-{
-    for (uint32_t i = 0; i < s->count / 2; i++) {
-        struct sorted_item item = s->items[i];
-
-        s->items[i] = s->items[s->count - 1 - i];
-        s->items[s->count - 1 - i] = item;
-    }
 }
 
 /* ---- the result ---- */
@@ -493,13 +528,10 @@ static void sort_elements(struct sort *s)
     if (!s->by_nothing) {
         if (!weigh(s))
             return;
-        if (s->count > 0)
-            qsort(s->items, s->count, sizeof *s->items,
-                  !s->alpha ? by_score
-                  : s->down ? by_text_down
-                            : by_text);
-        if (s->down && !s->alpha)
-            turn_round(s);
+        if (s->count > 0 && s->alpha)
+            qsort(s->items, s->count, sizeof *s->items, s->down ? by_text_down : by_text);
+        else if (s->count > 0 && !s->bytes.failed)
+            s->bytes.failed = !sort_by_numbers(s);
     } else {
         for (uint32_t i = 0; i < s->count; i++)
             s->items[i].element = placed(s, s->items[i].element_at);

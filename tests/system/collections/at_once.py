@@ -91,6 +91,17 @@ def try_hashes(name):
     assert [field for field, ttl in zip(fields, client("HTTL", "result", "FIELDS", len(fields), *fields)) if ttl > 0] == timed
 
 
+def try_sort():
+    """LIMIT lets the node drop elements before it sorts. Many have the same value, so that their texts decide."""
+    elements = [f"{rng.randrange(rng.choice([5, 900]))}{rng.choice(['', '.0'])}" for _ in range(rng.choice(SIZES))]
+    client.pipeline([("DEL", "a"), ("RPUSH", "a", *elements)])
+    for direction in "ASC", "DESC":
+        ranked = sorted(elements, key=lambda text: (float(text), text), reverse=direction == "DESC")
+        first, count = rng.randrange(9), rng.randrange(20)
+        assert client("SORT", "a", direction) == ranked
+        assert client("SORT", "a", direction, "LIMIT", first, count) == ranked[first:first + count]
+
+
 def payload_of_set(members):
     body = bytes([2, 0x40 | len(members) >> 8, len(members) & 255]) + b"".join(b"\4m%03d" % n for n in members) + b"\x09\0"
     crc = 0
@@ -104,6 +115,7 @@ def payload_of_set(members):
 for turn in range(60):
     for attempt in try_sets, try_sorted_sets, try_hashes:
         attempt(NAMES[turn % len(NAMES)])
+    try_sort()
 for key, first in ("a", 0), ("b", 20000):  # too large for the caches of the processor
     client.pipeline([("DEL", key), ("SADD", key, *range(first, first + 30000))])
 assert sorted(map(int, client("SINTER", "a", "b"))) == list(range(20000, 30000))
