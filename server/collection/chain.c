@@ -199,6 +199,22 @@ bool chain_insert(uint8_t *image, struct list_place *place, const struct element
     return true;
 }
 
+bool chain_append(uint8_t *image, const struct element *e)
+{
+    struct chain *h = head_of(image);
+    struct chunk *c = chunk_at(image, h->last);
+    size_t size = element_size(e);
+
+    if (h->last == 0 || c->to + size > room_of(image, h->last))
+        return false;
+    element_put(bytes_of(c) + c->to, e);
+    c->to += (uint32_t)size;
+    c->count++;
+    count_more(h, &(struct list_place){.chunk = h->last}, 1);
+    h->bytes += (uint32_t)size;
+    return true;
+}
+
 void chain_fit_last(uint8_t *image, const struct element *e)
 {
     struct chain *h = head_of(image);

@@ -54,6 +54,9 @@ struct list_place chain_place(const uint8_t *image, struct list_place of_run);
  * and the caller must make the image longer, to chain_wants(). The call may change *place, which still names
  * the same position. */
 bool chain_insert(uint8_t *image, struct list_place *place, const struct element *e);
+/* Adds an element at the end if it fits behind those of the last chunk. This is the most common insertion,
+ * and needs no place. */
+bool chain_append(uint8_t *image, const struct element *e);
 /* Frees the unused end of the last chunk if the element does not fit there. A list that is appended with this
  * call before each element is as short as a copy by chain_arrive(). */
 void chain_fit_last(uint8_t *image, const struct element *e);

@@ -28,12 +28,29 @@ bool elements_insert(struct writing *w, struct list_place place, struct slice te
     return true;
 }
 
+/* Returns false if this needs more room. */
+static bool append(struct writing *w, struct slice text)
+{
+    uint32_t count = collection_count(w->image);
+    struct element e = element_of(text);
+
+    if (w->image == w->run
+            ? !list_insert(w->run, &w->len, (struct list_place){0, (uint32_t)w->len, count}, &e)
+            : !chain_append(w->image, &e))
+        return false;
+    STEP(w->steps, insert, count, text);
+    w->changed = true;
+    return true;
+}
+
 bool elements_push(struct writing *w, enum list_end end, struct slice text)
 {
     if (w->image == NULL) {
         w->len = list_make(w->run);
         w->image = w->run;
     }
+    if (end == LIST_RIGHT && append(w, text))
+        return true;
     return elements_insert(w, elements_before(w, end == LIST_LEFT ? 0 : UINT32_MAX), text);
 }
 

@@ -89,7 +89,7 @@ bool rdb_u64(struct rdb_in *in, uint64_t *number)
     const uint8_t *at = rdb_take(in, 8);
 
     if (at != NULL)
-        *number = little_endian(at, 8);
+        *number = number_get(at, 8);
     return at != NULL;
 }
 
@@ -148,12 +148,17 @@ static bool read_compressed(struct rdb_in *in, struct rdb_text *text)
 
 bool rdb_text(struct rdb_in *in, struct rdb_text *text)
 {
-    enum { COMPRESSED = 3 };
+    enum { COMPRESSED = 3, SHORT = 64 /* a lower first byte is the whole length */ };
     const uint8_t *at;
     uint64_t len;
     bool special;
 
     text->owned = NULL;
+    if (rdb_left(in) > 0 && *in->at < SHORT && *in->at < rdb_left(in)) {
+        text->bytes = (struct slice){in->at + 1, *in->at};
+        in->at += 1 + text->bytes.len;
+        return true;
+    }
     if (!read_length(in, &len, &special))
         return false;
     if (special && len == COMPRESSED)
@@ -171,7 +176,8 @@ bool rdb_text(struct rdb_in *in, struct rdb_text *text)
 
 void rdb_text_free(struct rdb_text *text)
 {
-    free(text->owned);
+    if (text->owned != NULL) /* most texts have none, and even free(NULL) takes a tenth of their time */
+        free(text->owned);
     text->owned = NULL;
 }
 
@@ -323,8 +329,12 @@ void rdb_write_length(struct out *to, uint64_t len)
 
 void rdb_write_text(struct out *to, struct slice text)
 {
-    rdb_write_length(to, text.len);
-    out_append(to, text.data, text.len);
+    uint8_t *at = out_room(to, RDB_LENGTH_MAX + text.len);
+
+    if (at == NULL)
+        return;
+    at = rdb_put_length(at, text.len);
+    out_commit(to, text.len > 0 ? mempcpy(at, text.data, text.len) : at);
 }
 
 static uint8_t *put_little_endian(uint8_t *to, uint64_t number, unsigned bytes)
