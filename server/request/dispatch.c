@@ -645,6 +645,11 @@ static bool gives_way(const struct dispatch_input *in, size_t end)
     return true;
 }
 
+static bool is_full(const struct worker *w)
+{
+    return w->out.len + w->out.pinned_bytes >= FULL_BYTES;
+}
+
 /* Uses replies of other nodes that may have arrived. Returns true if there is nothing more to do now. */
 static bool answered_elsewhere(struct worker *w, struct dispatch_input *in, enum dispatch_status *status)
 {
@@ -653,7 +658,7 @@ static bool answered_elsewhere(struct worker *w, struct dispatch_input *in, enum
         *status = DISPATCH_PARKED;
         return !gives_way(in, (size_t)(queue_first(in->session)->ends - in->session->position));
     }
-    if (w->out.len + w->out.pinned_bytes >= FULL_BYTES)
+    if (is_full(w))
         *status = DISPATCH_FULL;
     else if (in->consumed == in->len)
         *status = DISPATCH_MORE;
@@ -720,7 +725,10 @@ static enum dispatch_status dispatch_requests(struct worker *w, struct dispatch_
         if (done < b->len || in->session->producer != NULL) {
             in->consumed = b->entries[done - 1].end;
             *in->parser = (union dispatch_parser){0};
-            return DISPATCH_FULL;
+            if (is_full(w) || in->session->producer != NULL || in->session->queue != NULL)
+                return DISPATCH_FULL;
+            b->end = in->consumed; /* the batch has only ended to serve waiting clients */
+            continue;
         }
         in->consumed = b->end;
         if (b->status == PARSE_BROKEN) {
@@ -729,7 +737,7 @@ static enum dispatch_status dispatch_requests(struct worker *w, struct dispatch_
         }
         if (b->status == PARSE_MORE)
             break;
-        if (w->out.len + w->out.pinned_bytes >= FULL_BYTES)
+        if (is_full(w))
             return DISPATCH_FULL;
     }
     in->wanted = in->consumed < in->len ? wanted(in) : 0;
