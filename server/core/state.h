@@ -342,8 +342,9 @@ enum {
     /* The size of the shared input buffer; a larger request gets its own buffer. */
     WORKER_INPUT_BYTES = 64 * 1024,
     WORKER_STAGE_BYTES = 8 * 1024, /* how much is read in advance from each connection of a group */
-    /* If the reply buffer is larger than this after a turn, it is freed. */
-    WORKER_OUT_KEPT = 256 * 1024,
+    /* If the reply buffer is larger than this after a turn, it is freed. A full turn needs more than
+     * EXEC_TURN_BYTES. */
+    WORKER_OUT_KEPT = 512 * 1024,
 };
 
 /* Other threads write to the inbox: they pass on sockets, messages and notices. Only the worker itself uses
