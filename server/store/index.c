@@ -156,8 +156,7 @@ struct index_place index_find_ref(const struct index *ix, uint64_t hash, item_re
     return place;
 }
 
-struct index_place index_find_key(const struct index *ix, const struct key *key, const uint8_t *arena,
-                                  item_ref *ref, struct item_shape *shape)
+struct index_place index_find_key(const struct index *ix, const struct key *key, const uint8_t *arena)
 {
     struct index_place place = {home_of(ix, key->hash), 0};
 
@@ -172,8 +171,6 @@ struct index_place index_find_key(const struct index *ix, const struct key *key,
             if (s.key_len == key->len && item_db(&s) == key->db &&
                 memcmp(item + s.key_at, key->data, key->len) == 0) {
                 place.id = id_of(ix, b, slot);
-                *ref = b->refs[slot];
-                *shape = s;
                 return place;
             }
         }

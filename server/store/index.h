@@ -214,9 +214,8 @@ struct index_place {
 
 /* Finds the slot that contains exactly this ref. */
 struct index_place index_find_ref(const struct index *ix, uint64_t hash, item_ref ref);
-/* Finds the slot of a key among the items of `arena`. If the key exists, this also sets *ref and *shape. */
-struct index_place index_find_key(const struct index *ix, const struct key *key, const uint8_t *arena,
-                                  item_ref *ref, struct item_shape *shape);
+/* Finds the slot of a key among the items of `arena`. */
+struct index_place index_find_key(const struct index *ix, const struct key *key, const uint8_t *arena);
 
 /* The second of two prefetches before a change. The first one has fetched the home bucket. This one
  * fetches its overflow bucket, if there is one. */
