@@ -243,27 +243,19 @@ static bool warns_about_lines(const struct options *o, const struct option_row *
 
 static bool warns_about_value(const struct options *o, const struct option_row *row, struct option_error *why)
 {
-    static const struct {
-        size_t offset;
-        bool (*warns)(const struct options *o, struct option_error *why);
-    } checks[] = {
-        {offsetof(struct options, keep), warns_about_keep},
-        {offsetof(struct options, keep_memory), warns_about_keep_memory},
-        {offsetof(struct options, maxmemory), warns_about_maxmemory},
-        {offsetof(struct options, maxmemory_policy), warns_about_policy},
-        {offsetof(struct options, maxmemory_policy), warns_about_eviction},
-        {offsetof(struct options, cluster_databases), warns_about_databases},
-        {offsetof(struct options, standby), warns_about_standby},
-        {offsetof(struct options, save_file), warns_about_save_file},
-        {offsetof(struct options, dbfilename), warns_about_dbfilename},
-        {offsetof(struct options, backup_max_age), warns_about_backup_age},
-    };
-
-    for (size_t i = 0; i < sizeof checks / sizeof *checks; i++) {
-        if (checks[i].offset == row->offset && checks[i].warns(o, why))
-            return true;
+    switch (row->offset) {
+    case offsetof(struct options, keep): return warns_about_keep(o, why);
+    case offsetof(struct options, keep_memory): return warns_about_keep_memory(o, why);
+    case offsetof(struct options, maxmemory): return warns_about_maxmemory(o, why);
+    case offsetof(struct options, maxmemory_policy):
+        return warns_about_policy(o, why) || warns_about_eviction(o, why);
+    case offsetof(struct options, cluster_databases): return warns_about_databases(o, why);
+    case offsetof(struct options, standby): return warns_about_standby(o, why);
+    case offsetof(struct options, save_file): return warns_about_save_file(o, why);
+    case offsetof(struct options, dbfilename): return warns_about_dbfilename(o, why);
+    case offsetof(struct options, backup_max_age): return warns_about_backup_age(o, why);
+    default: return false;
     }
-    return false;
 }
 
 bool options_warning(const struct options *o, size_t i, char text[OPTION_WARNING_MAX])
