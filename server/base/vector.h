@@ -6,6 +6,8 @@
 
 typedef uint8_t u8x16 [[gnu::vector_size(16)]];
 typedef uint32_t u32x4 [[gnu::vector_size(16)]];
+typedef uint8_t u8x32 [[gnu::vector_size(32)]];
+typedef uint32_t u32x8 [[gnu::vector_size(32)]];
 typedef uint64_t u64x4 [[gnu::vector_size(32)]];
 
 /* Compiles a static function for three generations of x86-64, of which the dynamic loader chooses one. musl's

@@ -77,18 +77,25 @@ static uint8_t dense_get(const uint8_t *registers, uint32_t index)
     return two >> (bit % 8) & 63;
 }
 
-/* Sixteen registers have twelve bytes. A vector also takes the four bytes before them, which always exist,
- * unlike those behind them. */
+/* Sixteen registers have twelve bytes. This puts four of them into each word. It also reads the four bytes
+ * before them, which always exist, unlike those behind them. */
+[[gnu::always_inline]] static inline u32x4 dense_words(const uint8_t *dense)
+{
+    u8x16 bytes;
+
+    memcpy(&bytes, dense - 4, sizeof bytes);
+    return (u32x4)__builtin_shufflevector(bytes, bytes, 4, 5, 6, 6, 7, 8, 9, 9, 10, 11, 12, 12, 13, 14, 15,
+                                          15);
+}
+
 VECTOR_CLONES static void dense_merge(uint8_t *restrict registers, const uint8_t *restrict dense)
 {
-    for (uint32_t i = 0; i < HLL_REGISTERS; i += sizeof(u8x16), dense += 12) {
-        u8x16 bytes;
+    for (uint32_t i = 0; i < HLL_REGISTERS; i += sizeof(u8x32), dense += 24) {
+        u32x8 four =
+            __builtin_shufflevector(dense_words(dense), dense_words(dense + 12), 0, 1, 2, 3, 4, 5, 6, 7);
+        u8x32 bytes =
+            (u8x32)((four & 0x3f) | (four << 2 & 0x3f00) | (four << 4 & 0x3f0000) | (four << 6 & 0x3f000000));
 
-        memcpy(&bytes, dense - 4, sizeof bytes);
-        u32x4 four = (u32x4)__builtin_shufflevector(bytes, bytes, 4, 5, 6, 6, 7, 8, 9, 9, 10, 11, 12, 12, 13,
-                                                    14, 15, 15);
-        bytes =
-            (u8x16)((four & 0x3f) | (four << 2 & 0x3f00) | (four << 4 & 0x3f0000) | (four << 6 & 0x3f000000));
         for (uint32_t k = 0; k < sizeof bytes; k++)
             registers[i + k] = bytes[k] > registers[i + k] ? bytes[k] : registers[i + k];
     }
