@@ -7,10 +7,11 @@
     BENCH_DIR           a folder for the files                       (obj)
     BENCH_PORT          the port to use                              (a free one)
     BENCH_MB            the size of the keys                         (1000)
+    REDIS               the program that loads the same keys         (redis-server)
 
 The file is a backup, except for `changed`. That is a journal in which each key has a second record, as if all keys
 had changed during a backup. `queue` has 30% of the bytes in one list.
-The memory is the peak RSS of the tool."""
+The memory is the peak RSS of the tool. The ratio compares the CPU time of tool and node with Redis's for its RDB file."""
 import os
 import subprocess
 import sys
@@ -19,7 +20,7 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 sys.path.insert(1, str(Path(__file__).resolve().parents[2] / "tests"))
-from lib.servers import Corral  # noqa: E402
+from lib.servers import Corral, Redis  # noqa: E402
 
 os.chdir(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../.."))
 BIN = os.path.abspath(os.environ.get("BENCH_BIN", "bin"))
@@ -48,7 +49,7 @@ def requests(case: str) -> Iterator[bytes]:
         yield from (b"EXPIRE session:%d 86400" % i for i in range(count))
 
 
-def send(node: Corral, lines: Iterable[bytes]) -> None:
+def send(node: Corral | Redis, lines: Iterable[bytes]) -> None:
     with subprocess.Popen(["redis-cli", "-p", str(node.port), "--pipe", "--pipe-timeout", "0"], stdin=subprocess.PIPE,
                           stdout=subprocess.DEVNULL) as pipe:
         assert pipe.stdin is not None
@@ -60,6 +61,15 @@ def send(node: Corral, lines: Iterable[bytes]) -> None:
 def new_node(home: Path, *options: str) -> Corral:
     return Corral("--memcache-port", 0, "--maxmemory", "4gb", "--keep", "*", "--pack", "no", *options,
                   program=BIN + "/corrald", home=home)
+
+
+def redis_seconds(case: str, home: Path) -> float:
+    with Redis("--enable-debug-command", "yes", program=os.environ.get("REDIS", "redis-server"), home=home) as redis:
+        send(redis, requests(case))
+        send(redis, [b"SAVE", b"FLUSHALL SYNC"])
+        before = redis.cpu_ns()
+        send(redis, [b"DEBUG RELOAD NOSAVE"])
+        return (redis.cpu_ns() - before) / 1e9
 
 
 def measure(case: str) -> None:
@@ -74,10 +84,13 @@ def measure(case: str) -> None:
             done = subprocess.run(["time", "-f", "%M %U %S", BIN + "/corral", "-p", str(node.port), "restore",
                                    source.directory / ("journal.corral" if journal else "backup.corral")],
                                   capture_output=True, text=True, check=True)
+            at_node = node.cpu_ns() / 1e9
+        at_redis = redis_seconds(case, Path(folder, "redis"))
     peak_kb, user, system = map(float, done.stderr.split()[-3:])
-    print(f"| {case} | {int(done.stdout.split()[0]):,} | {peak_kb / 1024:.0f} MB | {user + system:.1f} s |", flush=True)
+    print(f"| {case} | {int(done.stdout.split()[0]):,} | {peak_kb / 1024:.0f} MB | {user + system:.1f} s "
+          f"| {at_node:.1f} s | {(user + system + at_node) / at_redis:.1f} |", flush=True)
 
 
-print("| Case | Keys | Memory | CPU time |\n|---|---|---|---|")
+print("| Case | Keys | Memory | CPU time | At the node | Ratio to Redis |\n|---|---|---|---|---|---|")
 for name in sys.argv[1:] or ["sessions", "small", "changed", "queue"]:
     measure(name)
