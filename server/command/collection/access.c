@@ -808,6 +808,14 @@ void writing_clear(struct writing *w)
     writing_begin(w->x, w->kind, w->seed, w);
 }
 
+void writing_share(struct writing *w, const struct reading *r)
+{
+    if ((w->made = reading_blob(r)) != NULL)
+        blob_pin(w->made);
+    w->image = w->made != NULL ? (uint8_t *)(uintptr_t)r->image : memcpy(w->run, r->image, r->len);
+    w->len = r->len;
+}
+
 void writing_become(struct writing *w, struct writing *other)
 {
     writing_forget(w);

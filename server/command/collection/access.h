@@ -152,6 +152,9 @@ bool writing_value(struct writing *w, struct store_value *value);
 void writing_forget(struct writing *w);
 /* Begins again without members, in the same edit. The key keeps its expiry. Add a member afterwards. */
 void writing_clear(struct writing *w);
+/* Gives an empty `w` the image of an open collection, so that it can be read after reading_close(). Do not
+ * change or store it. */
+void writing_share(struct writing *w, const struct reading *r);
 /* Moves the content of `other` to `w`. Do not use `other` afterwards. */
 void writing_become(struct writing *w, struct writing *other);
 

@@ -93,15 +93,6 @@ static void copy_all(struct writing *w, const struct reading *r)
     building_end(&b);
 }
 
-/* Like copy_all(), for a set that only keep() will read. */
-static void share_all(struct writing *w, const struct reading *r)
-{
-    if ((w->made = reading_blob(r)) != NULL)
-        blob_pin(w->made);
-    w->image = w->made != NULL ? (uint8_t *)(uintptr_t)r->image : memcpy(w->run, r->image, r->len);
-    w->len = r->len;
-}
-
 static void remove_all(struct writing *w, const struct reading *r)
 {
     struct slice member, value;
@@ -164,7 +155,7 @@ static bool subtract(struct exec *x, const struct request *rq, struct key_words 
             return false;
         if (i == keys.first && r.image != NULL) {
             is_shared = i < keys.last && collection_is_dense(r.image);
-            (is_shared ? share_all : copy_all)(w, &r);
+            (is_shared ? writing_share : copy_all)(w, &r);
         } else if (w->image != NULL && w->status == STORE_OK && (r.image != NULL || is_shared)) {
             if (collection_is_hashed(w->image) && collection_count(r.image) <= count_of(w))
                 remove_all(w, &r);
@@ -215,7 +206,7 @@ static bool intersect(struct exec *x, const struct request *rq, struct key_words
         if (reading_reopen(x, &key, COLLECTION_SET, &r) == ACCESS_REFUSED)
             return false;
         if (r.image != NULL && n == 0)
-            (keys.first == keys.last ? copy_all : share_all)(w, &r);
+            (keys.first == keys.last ? copy_all : writing_share)(w, &r);
         else
             keep(w, &r, true);
         reading_close(&r);

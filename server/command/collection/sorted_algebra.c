@@ -38,9 +38,9 @@ static double weight_of(const struct combining *c, uint32_t key)
 }
 
 /* AGGREGATE COUNT adds the weights alone, so without WEIGHTS it counts the sets that have the member. */
-static double weighed(const struct combining *c, const struct reading *r, struct slice value, double weight)
+static double weighed(const struct combining *c, const uint8_t *image, struct slice value, double weight)
 {
-    bool has_score = r->image[0] == COLLECTION_SORTED && c->together != COUNT;
+    bool has_score = image[0] == COLLECTION_SORTED && c->together != COUNT;
     double score = weight * (has_score ? score_of(value) : 1);
 
     return isnan(score) ? 0 : score;
@@ -73,7 +73,7 @@ static void add_all(const struct combining *c, struct building *b, const struct 
     building_index(b);
     for (reading_walk(r, &m); b->w->status == STORE_OK && members_next(&m, &member, &value);) {
         uint8_t *known = is_first ? NULL : building_find(b, member);
-        double score = weighed(c, r, value, weight);
+        double score = weighed(c, r->image, value, weight);
 
         if (known == NULL) {
             add_scored(b, member, score);
@@ -84,57 +84,83 @@ static void add_all(const struct combining *c, struct building *b, const struct 
     }
 }
 
-/* Begins again with the members that are also in the other set, or with those that are not. */
-static void keep(const struct combining *c, struct building *b, const struct reading *r, double weight)
+/* The members from which an intersection or a difference goes on. */
+struct so_far {
+    struct writing w;
+    bool is_first; /* they are the first set itself, so their scores are not weighed yet */
+    double weight; /* of that set */
+};
+
+/* Adds the members that are also in the other set, or those that are not. */
+static void keep(const struct combining *c, struct building *b, const struct so_far *from,
+                 const struct reading *r, double weight)
 {
-    struct writing *w = b->w, before;
     struct slice member, value, other;
     struct members m;
+
+    members_begin(&m, from->w.image, MEMBERS_ALL);
+    while (b->w->status == STORE_OK && members_next(&m, &member, &value)) {
+        bool both = reading_find(r, member, &other);
+        double score;
+
+        if (both != (c->operation == INTERSECT))
+            continue;
+        score = from->is_first ? weighed(c, from->w.image, value, from->weight) : score_of(value);
+        add_scored(b, member,
+                   both ? put_together(c->together, score, weighed(c, r->image, other, weight)) : score);
+    }
+}
+
+/* Makes the result so far the members from which the next set goes on. */
+static void begin_again(struct building *b, struct so_far *from)
+{
+    struct writing *w = b->w;
 
     building_stop(b);
     if (w->status != STORE_OK)
         return;
-    writing_begin(w->x, COLLECTION_SORTED, w->seed, &before);
-    writing_become(&before, w);
-    writing_begin(before.x, COLLECTION_SORTED, before.seed, w);
+    writing_become(&from->w, w);
+    from->is_first = false;
+    writing_begin(w->x, COLLECTION_SORTED, w->seed, w);
     building_begin(b, w);
-    members_begin(&m, before.image, MEMBERS_ALL);
-    while (w->status == STORE_OK && members_next(&m, &member, &value)) {
-        bool both = reading_find(r, member, &other);
-
-        if (both && c->operation == INTERSECT)
-            add_scored(b, member, put_together(c->together, score_of(value), weighed(c, r, other, weight)));
-        else if (!both && c->operation == SUBTRACT)
-            building_add(b, member, value);
-    }
-    writing_forget(&before);
 }
 
 /* Returns false if it has replied with an error. */
 static bool combine(const struct combining *c, uint32_t smallest, struct writing *w)
 {
-    uint32_t i = c->operation == INTERSECT ? smallest : c->keys.first;
+    uint32_t i = c->operation == INTERSECT ? smallest : c->keys.first, sets = keys_count(c->keys);
+    bool is_refused = false;
+    struct so_far from;
     struct building b;
 
     if (i == 0) /* one of the sets does not exist, so the intersection is empty */
         return true;
+    from.is_first = true;
+    from.weight = weight_of(c, i);
+    writing_begin(c->x, COLLECTION_SORTED, w->seed, &from.w);
     building_begin(&b, w);
-    for (uint32_t n = 0; n < keys_count(c->keys) && w->status == STORE_OK; n++) {
+    for (uint32_t n = 0; n < sets && w->status == STORE_OK; n++) {
         struct key key = exec_key(c->x, c->rq, i);
         struct reading r;
 
-        if (reading_reopen(c->x, &key, COLLECTION_SCORED, &r) == ACCESS_REFUSED)
-            return false;
-        if (c->operation == UNITE || n == 0) {
+        if ((is_refused = reading_reopen(c->x, &key, COLLECTION_SCORED, &r) == ACCESS_REFUSED))
+            break;
+        if (c->operation == UNITE || sets == 1) {
             if (r.image != NULL)
                 add_all(c, &b, &r, weight_of(c, i));
-        } else if (r.image != NULL || c->operation == INTERSECT) {
-            keep(c, &b, &r, weight_of(c, i));
+        } else if (n == 0) {
+            if (r.image != NULL)
+                writing_share(&from.w, &r);
+        } else if (n == 1 || r.image != NULL || c->operation == INTERSECT) {
+            if (n > 1)
+                begin_again(&b, &from);
+            keep(c, &b, &from, &r, weight_of(c, i));
         }
         reading_close(&r);
         i = i == c->keys.last ? c->keys.first : i + 1;
     }
-    return building_end(&b) || reply_collection_refused(c->x, w->status);
+    writing_forget(&from.w);
+    return !is_refused && (building_end(&b) || reply_collection_refused(c->x, w->status));
 }
 
 /* ---- parsing the request ---- */
