@@ -1,6 +1,7 @@
 #include "server/command/collection/building.h"
 
 #include "server/base/check.h"
+#include "server/command/collection/score.h"
 
 void building_begin(struct building *b, struct writing *w)
 {
@@ -93,27 +94,36 @@ bool building_end(struct building *b)
     return w->status == STORE_OK && !b->has_repeats;
 }
 
+/* Returns false if the caller must add this member. A score of -0 may lose its sign (sorted_commands.c). */
+static bool add_words(struct building *b, const struct slice *words)
+{
+    double score = 0;
+
+    if (b->w->kind != COLLECTION_SORTED)
+        return add_small(b, words[0], b->w->kind == COLLECTION_HASH ? words[1] : (struct slice){NULL, 0},
+                         COLLECTION_NEVER);
+    return score_read(words[0], &score) && (score != 0 || !signbit(score)) &&
+           add_small(b, words[1], (struct slice){(const uint8_t *)&score, sizeof score}, COLLECTION_NEVER);
+}
+
 /* Stops at a repeated member. Also stops when the collection has become large, because a builder then no
  * longer finds repeated members. This needs much of the stack, so it is not inlined. */
-[[gnu::noinline]] static uint32_t build_from(struct writing *w, const struct slice *words, uint32_t count,
-                                             uint32_t step)
+[[gnu::noinline]] static uint32_t build_from(struct writing *w, const struct request *rq, uint32_t step)
 {
     struct building b;
-    uint32_t i = 0;
+    uint32_t i = 2;
 
     building_begin(&b, w);
-    while (i < count && building_is_small(&b) && w->status == STORE_OK &&
-           add_small(&b, words[i], step == 2 ? words[i + 1] : (struct slice){NULL, 0}, COLLECTION_NEVER))
+    while (i < rq->argc && building_is_small(&b) && w->status == STORE_OK && add_words(&b, rq->argv + i))
         i += step;
     building_end(&b);
-    return i;
+    return (i - 2) / step;
 }
 
 uint32_t building_from_request(struct writing *w, const struct request *rq)
 {
     enum { FEW = 4 }; /* adding so many members one by one is as fast */
-    uint32_t step = w->kind == COLLECTION_HASH ? 2 : 1;
+    uint32_t step = collection_has_values(w->kind) ? 2 : 1;
 
-    return w->image == NULL && rq->argc - 2 > FEW * step ? build_from(w, rq->argv + 2, rq->argc - 2, step)
-                                                         : 0;
+    return w->image == NULL && rq->argc - 2 > FEW * step ? build_from(w, rq, step) : 0;
 }

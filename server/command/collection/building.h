@@ -52,7 +52,7 @@ void building_stop(struct building *b);
 bool building_end(struct building *b);
 
 /* If `w` has no collection yet, and the request has more than a few members, builds it from the first of
- * them. They begin at argument 2, and in a hash, each has a value. Returns how many arguments it has used. */
+ * them. They begin at argument 2, as in SADD, HSET or ZADD. Returns how many it has added. */
 uint32_t building_from_request(struct writing *w, const struct request *rq);
 
 #endif

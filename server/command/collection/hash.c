@@ -39,7 +39,7 @@ static int64_t set_pairs(struct exec *x, const struct request *rq, bool *done)
     if ((*done = !fill_hash(&w, pairs_of(rq), false)))
         return 0;
     writing_all_or_none(&w, rq, 2);
-    added = building_from_request(&w, rq) / 2;
+    added = building_from_request(&w, rq);
     for (uint32_t i = 2 + 2 * (uint32_t)added; i < rq->argc && w.status == STORE_OK; i += 2)
         added += writing_set(&w, rq->argv[i], rq->argv[i + 1]) == WRITING_NEW;
     status = writing_close(&w);

@@ -4,6 +4,7 @@
 #include "server/collection/sorted.h"
 #include "server/command/collection/access.h"
 #include "server/command/collection/ahead.h"
+#include "server/command/collection/building.h"
 #include "server/command/collection/scan.h"
 #include "server/command/collection/score.h"
 #include "server/command/handlers.h"
@@ -117,6 +118,10 @@ static void add_all(struct exec *x, const struct request *rq, unsigned options, 
     if (writing_open_first(x, rq, COLLECTION_SORTED, &w) == ACCESS_REFUSED)
         return;
     writing_all_or_none(&w, rq, first);
+    if (options == 0) {
+        changed = building_from_request(&w, rq);
+        first += 2 * (uint32_t)changed;
+    }
     for (; first < rq->argc && outcome != REFUSED && w.status == STORE_OK; first += 2) {
         if (!is_alone)
             score_read(rq->argv[first], &score);

@@ -65,7 +65,10 @@ def try_sets(name):
 def try_sorted_sets(name):
     a, b = ({member: rng.randrange(-20, 20) for member in some_members(name)} for _ in "ab")
     for key, scores in ("a", a), ("b", b):
-        client.pipeline([("DEL", key), ("ZADD", key, *[word for member, score in scores.items() for word in (score, member)])])
+        pairs = [*[(99, member) for member in list(scores)[:rng.choice([0, 9])]],
+                 *[(score or "-0" if len(scores) <= 100 else score, member) for member, score in scores.items()]]
+        assert client.pipeline([("DEL", key), ("ZADD", key, *[word for pair in pairs for word in pair])])[1] == len(scores)
+        check_sorted(key, scores)
     for command, members in ("ZUNIONSTORE", a | b), ("ZINTERSTORE", a.keys() & b.keys()):
         client(command, "result", 3, "a", "b", "a")
         check_sorted("result", {member: 2 * a.get(member, 0) + b.get(member, 0) for member in members})
