@@ -22,27 +22,25 @@ enum {
 
 /* An element that will be written or searched for. */
 struct element {
-    uint8_t code, number[8];
+    uint8_t code;
+    uint64_t number;   /* little-endian */
     struct slice text; /* not used for an integer */
 };
 
 static inline struct element element_of(struct slice text)
 {
-    struct element e = {.text = text};
+    uint8_t code = text.len < ELEMENT_LONG ? (uint8_t)text.len : ELEMENT_LONG;
     unsigned bytes = 1;
-    int64_t v;
+    int64_t v = 0;
 
-    e.code = text.len < ELEMENT_LONG ? (uint8_t)text.len : ELEMENT_LONG;
-    if (text.len < 2 || text.len > ELEMENT_DIGITS || !slice_to_i64(text, &v))
-        return e;
-    while (bytes < 8 && (v < -(INT64_C(1) << (8 * bytes - 1)) || v >= INT64_C(1) << (8 * bytes - 1)))
-        bytes++;
-    if (bytes >= text.len)
-        return e;
-    for (unsigned i = 0; i < bytes; i++)
-        e.number[i] = (uint8_t)((uint64_t)v >> (8 * i));
-    e.code = (uint8_t)(ELEMENT_INTEGER + bytes);
-    return e;
+    if (text.len >= 2 && text.len <= ELEMENT_DIGITS && text.data[0] <= '9' && slice_to_i64(text, &v)) {
+        while (bytes < 8 && (v < -(INT64_C(1) << (8 * bytes - 1)) || v >= INT64_C(1) << (8 * bytes - 1)))
+            bytes++;
+        if (bytes < text.len)
+            code = (uint8_t)(ELEMENT_INTEGER + bytes);
+    }
+    /* One expression, because copying a struct whose bytes were just written makes the processor wait. */
+    return (struct element){code, htole64((uint64_t)v), text};
 }
 
 static inline size_t element_size(const struct element *e)
@@ -59,7 +57,7 @@ static inline void element_put(uint8_t *to, const struct element *e)
 
     to[0] = to[size - 1] = e->code;
     if (e->code > ELEMENT_INTEGER) {
-        memcpy(to + 1, e->number, size - 2);
+        memcpy(to + 1, &e->number, size - 2);
         return;
     }
     if (e->code == ELEMENT_LONG) {
@@ -116,7 +114,7 @@ static inline bool element_is(const uint8_t *at, const struct element *e)
     if (at[0] != e->code)
         return false;
     if (e->code > ELEMENT_INTEGER)
-        return memcmp(at + 1, e->number, e->code - ELEMENT_INTEGER) == 0;
+        return memcmp(at + 1, &e->number, e->code - ELEMENT_INTEGER) == 0;
     if (e->code < ELEMENT_LONG)
         return memcmp(at + 1, e->text.data, e->text.len) == 0;
     return element_size_at(at) == element_size(e) && memcmp(at + 5, e->text.data, e->text.len) == 0;

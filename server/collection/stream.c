@@ -28,7 +28,7 @@ static uint8_t *word_put(uint8_t *to, const struct element *e)
 
     *to++ = e->code;
     if (e->code > ELEMENT_INTEGER) {
-        memcpy(to, e->number, e->code - ELEMENT_INTEGER);
+        memcpy(to, &e->number, e->code - ELEMENT_INTEGER);
         return to + (e->code - ELEMENT_INTEGER);
     }
     if (e->code == ELEMENT_LONG) {

@@ -187,14 +187,14 @@ static bool read_plain(const struct type *t, struct rdb_in *in, uint64_t first,
 {
     struct rdb_text name = {.owned = NULL}, value = {.owned = NULL};
     struct payload_member m = {.until_ms = 0};
-    bool valid = (t->moments != AFTER_FIRST || read_moment(in, first, &m.until_ms)) && rdb_text(in, &name);
+    bool valid = (t->moments != AFTER_FIRST || read_moment(in, first, &m.until_ms)) &&
+                 rdb_text_into(in, &name, &m.name);
 
     if (valid && t->kind == VALUE_HASH)
-        valid = rdb_text(in, &value) && (t->moments != BY_THEMSELVES || read_own_moment(in, &m.until_ms));
+        valid = rdb_text_into(in, &value, &m.value) &&
+                (t->moments != BY_THEMSELVES || read_own_moment(in, &m.until_ms));
     if (valid && t->kind == VALUE_SORTED)
         valid = t->score_is_text ? rdb_double_text(in, &m.score) : rdb_double(in, &m.score);
-    m.name = name.bytes;
-    m.value = value.bytes;
     valid = valid && sink->put(sink->arg, &m);
     rdb_text_free(&name);
     rdb_text_free(&value);

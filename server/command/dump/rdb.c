@@ -148,17 +148,12 @@ static bool read_compressed(struct rdb_in *in, struct rdb_text *text)
 
 bool rdb_text(struct rdb_in *in, struct rdb_text *text)
 {
-    enum { COMPRESSED = 3, SHORT = 64 /* a lower first byte is the whole length */ };
+    enum { COMPRESSED = 3 };
     const uint8_t *at;
     uint64_t len;
     bool special;
 
     text->owned = NULL;
-    if (rdb_left(in) > 0 && *in->at < SHORT && *in->at < rdb_left(in)) {
-        text->bytes = (struct slice){in->at + 1, *in->at};
-        in->at += 1 + text->bytes.len;
-        return true;
-    }
     if (!read_length(in, &len, &special))
         return false;
     if (special && len == COMPRESSED)
@@ -172,13 +167,6 @@ bool rdb_text(struct rdb_in *in, struct rdb_text *text)
     else
         text->bytes = (struct slice){at, len};
     return true;
-}
-
-void rdb_text_free(struct rdb_text *text)
-{
-    if (text->owned != NULL) /* most texts have none, and even free(NULL) takes a tenth of their time */
-        free(text->owned);
-    text->owned = NULL;
 }
 
 /* ---- listpacks: redis 7 and later ---- */
@@ -344,43 +332,38 @@ static uint8_t *put_little_endian(uint8_t *to, uint64_t number, unsigned bytes)
     return to;
 }
 
-/* Numbers must be written as numbers, because redis changes some of them in place. */
-static uint8_t *put_item_head(uint8_t *to, struct slice text, bool *is_number)
+/* Writes the length of the entry at its end, so that the listpack can be read backwards. */
+static uint8_t *end_item(const uint8_t *from, uint8_t *to)
 {
-    int64_t number;
+    size_t len = (size_t)(to - from), back = listpack_back(len);
 
-    *is_number = slice_to_i64(text, &number);
-    if (*is_number && number >= 0 && number < 128) {
-        *to++ = (uint8_t)number;
-    } else if (*is_number) {
-        *to++ = 0xf4;
-        to = put_little_endian(to, (uint64_t)number, 8);
-    } else if (text.len < 64) {
-        *to++ = (uint8_t)(0x80 | text.len);
-    } else {
-        *to++ = 0xf0;
-        to = put_little_endian(to, text.len, 4);
-    }
-    return to;
-}
-
-uint8_t *rdb_put_item(uint8_t *to, struct slice text)
-{
-    uint8_t *from = to;
-    bool is_number;
-    size_t len, back;
-
-    to = put_item_head(to, text, &is_number);
-    if (!is_number && text.len > 0) {
-        memcpy(to, text.data, text.len);
-        to += text.len;
-    }
-    /* Write the length of the entry at its end, so that the listpack can be read backwards. */
-    len = (size_t)(to - from);
-    back = listpack_back(len);
     for (size_t i = 0; i < back; i++)
         *to++ = (uint8_t)((len >> (7 * (back - 1 - i)) & 0x7f) | (i > 0 ? 0x80 : 0));
     return to;
+}
+
+uint8_t *rdb_put_integer_item(uint8_t *to, int64_t number)
+{
+    bool is_short = number >= 0 && number < 128;
+
+    *to = is_short ? (uint8_t)number : 0xf4;
+    return end_item(to, is_short ? to + 1 : number_put(to + 1, (uint64_t)number, 8));
+}
+
+/* Numbers must be written as numbers, because redis changes some of them in place. */
+uint8_t *rdb_put_item(uint8_t *to, struct slice text)
+{
+    uint8_t *bytes = to + 1;
+    int64_t number;
+
+    if (slice_to_i64(text, &number))
+        return rdb_put_integer_item(to, number);
+    *to = text.len < 64 ? (uint8_t)(0x80 | text.len) : 0xf0;
+    if (text.len >= 64)
+        bytes = put_little_endian(bytes, text.len, 4);
+    if (text.len > 0)
+        memcpy(bytes, text.data, text.len);
+    return end_item(to, bytes + text.len);
 }
 
 uint8_t *rdb_end_listpack(uint8_t *pack, uint8_t *end, uint32_t items)

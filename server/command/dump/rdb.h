@@ -7,6 +7,8 @@
 #ifndef CORRAL_COMMAND_RDB_H
 #define CORRAL_COMMAND_RDB_H
 
+#include <stdlib.h>
+
 #include "protocol/bytes.h"
 #include "server/core/out.h"
 
@@ -37,7 +39,27 @@ struct rdb_text {
 };
 /* Reads the next string. Returns false if there is none, or if there is no memory. */
 bool rdb_text(struct rdb_in *in, struct rdb_text *text);
-void rdb_text_free(struct rdb_text *text);
+/* The same, and also sets *bytes. It is faster for many short strings. text->owned must be NULL. */
+static inline bool rdb_text_into(struct rdb_in *in, struct rdb_text *text, struct slice *bytes)
+{
+    enum { SHORT = 64 }; /* a lower first byte is the whole length */
+
+    if (rdb_left(in) > 0 && *in->at < SHORT && *in->at < rdb_left(in)) {
+        *bytes = (struct slice){in->at + 1, *in->at};
+        in->at += 1 + bytes->len;
+        return true;
+    }
+    if (!rdb_text(in, text))
+        return false;
+    *bytes = text->bytes;
+    return true;
+}
+static inline void rdb_text_free(struct rdb_text *text)
+{
+    if (text->owned != NULL) /* most texts have none, and even free(NULL) takes a tenth of their time */
+        free(text->owned);
+    text->owned = NULL;
+}
 
 /* ---- packed forms ---- */
 
@@ -69,6 +91,7 @@ void rdb_write_text(struct out *to, struct slice text);
  * listpack begins with RDB_LISTPACK_HEAD bytes. rdb_end_listpack() fills them, and writes the last byte. */
 enum { RDB_LISTPACK_HEAD = 6, RDB_ITEM_MAX = 10 };
 uint8_t *rdb_put_item(uint8_t *to, struct slice text);
+uint8_t *rdb_put_integer_item(uint8_t *to, int64_t number);
 uint8_t *rdb_end_listpack(uint8_t *pack, uint8_t *end, uint32_t items);
 
 #endif

@@ -35,9 +35,11 @@ static void put_item(struct pack *p, struct slice text)
 }
 static void put_number(struct pack *p, uint64_t number)
 {
-    uint8_t digits[ELEMENT_DIGITS];
+    uint8_t *to = out_room(&p->bytes, RDB_ITEM_MAX);
 
-    put_item(p, (struct slice){digits, i64_to_text(digits, (int64_t)number)});
+    if (to != NULL)
+        out_commit(&p->bytes, rdb_put_integer_item(to, (int64_t)number));
+    p->items++;
 }
 
 static void begin_pack(struct pack *p, const struct stream_walk *walk, uint32_t count,
@@ -108,17 +110,17 @@ struct rows {
     pending_filter *wants;                  /* NULL: all */
     const struct stream_consumer *consumer; /* NULL: of all consumers */
     struct stream_rows at;
+    struct stream_own_rows own; /* used instead of `at` if there is a consumer */
 };
 
 static const struct stream_pending *next_row(struct rows *rows)
 {
     const struct stream_pending *row;
 
-    while ((row = stream_rows_next(rows->image, rows->group, &rows->at)) != NULL) {
-        if ((rows->consumer == NULL || row->consumer == rows->consumer->number) &&
-            (rows->wants == NULL || rows->wants(rows->image, rows->group, row)))
-            break;
-    }
+    do
+        row = rows->consumer != NULL ? stream_own_rows_next(rows->image, rows->group, &rows->own)
+                                     : stream_rows_next(rows->image, rows->group, &rows->at);
+    while (row != NULL && rows->wants != NULL && !rows->wants(rows->image, rows->group, row));
     return row;
 }
 
@@ -149,7 +151,7 @@ static void put_group(struct out *to, uint8_t *image, const struct stream_group 
     }
     rdb_write_length(to, g->consumers_len);
     while ((rows.consumer = stream_consumer_next(image, g, rows.consumer)) != NULL) {
-        rows.at = (struct stream_rows){0, 0};
+        rows.own = stream_own_rows_from(image, g, rows.consumer, (struct stream_id){0, 0});
         rdb_write_text(to, stream_consumer_name(rows.consumer));
         put_time(to, rows.consumer->seen);
         rdb_write_length(to, count_rows(rows));
