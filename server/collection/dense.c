@@ -143,17 +143,25 @@ void dense_at(const uint8_t *image, uint32_t index, struct slice *member, struct
 /* Returns the first member of a sorted set that is not before `wanted`. */
 static struct dense_place place_in_order(const struct dense_view *v, const struct sorted_place *wanted)
 {
+    enum { FEW = 8 }; /* so many scores are compared at the same time, without waiting for each other */
     struct dense_place place = {0, 0};
     struct slice rest;
 
     if (wanted->by == SORTED_BY_BOTH || wanted->by == SORTED_BY_SCORE) {
-        for (uint32_t left = v->count; left > 1; left -= left / 2)
-            place.index += dense_number_at(v, place.index + left / 2 - 1) < wanted->score ? left / 2 : 0;
+        uint32_t first = 0, left = v->count;
+
+        for (; left > FEW; left -= left / 2)
+            first += dense_number_at(v, first + left / 2 - 1) < wanted->score ? left / 2 : 0;
+        place.index = first;
+        for (uint32_t i = first; i < first + left; i++)
+            place.index += dense_number_at(v, i) < wanted->score;
         place.at = dense_sizes_between(v, 0, place.index);
     }
     for (; place.index < v->count; place.at += dense_size_at(v, place.index++)) {
         double score = dense_number_at(v, place.index);
 
+        if (wanted->by == SORTED_BY_BOTH && score > wanted->score)
+            break;
         if (!sorted_is_before(dense_cut(v, place, &rest), (struct slice){(uint8_t *)&score, sizeof score},
                               wanted))
             break;

@@ -32,7 +32,8 @@ static inline void members_begin(struct members *m, const uint8_t *image, double
 }
 
 /* The results are valid until the next call for this walk. */
-static inline bool members_next(struct members *m, struct slice *member, struct slice *value)
+[[gnu::always_inline]] static inline bool members_next(struct members *m, struct slice *member,
+                                                       struct slice *value)
 {
     while (m->hashed != NULL ? hashed_next(m->hashed, &m->at, member, value)
                              : dense_walk_next(&m->dense, member, value)) {

@@ -36,7 +36,7 @@ static bool reply_some_members(struct exec *x, void *rest, size_t most)
     struct slice member, value;
 
     while (members_next(m, &member, &value)) {
-        reply_bulk(x, member);
+        reply_one_of_many(x, member);
         if (x->out->len >= most)
             return true;
     }

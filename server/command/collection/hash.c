@@ -282,9 +282,9 @@ static bool reply_some_fields(struct exec *x, void *rest, size_t most)
 
     while (f->count > 0 && members_next(&f->members, &field, &value)) {
         if (f->what & FIELDS)
-            reply_bulk(x, field);
+            reply_one_of_many(x, field);
         if (f->what & VALUES)
-            reply_bulk(x, value);
+            reply_one_of_many(x, value);
         f->count--;
         if (x->out->len >= most)
             break;

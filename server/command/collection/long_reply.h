@@ -23,4 +23,15 @@ typedef bool long_reply_some(struct exec *x, void *rest, size_t most);
  * if the client gets several pieces, so it must not contain pointers to itself or to the stack. */
 void long_reply(struct exec *x, struct blob *blob, long_reply_some *some, void *rest, size_t size);
 
+/* Like reply_bulk(), but inlined, because its calls would take much of the time of a long reply. */
+static inline void reply_one_of_many(struct exec *x, struct slice text)
+{
+    uint8_t *to = out_room(x->out, RESP_BULK_MAX(text.len));
+
+    if (to == NULL)
+        return;
+    to = resp_put_bulk_header(to, text.len);
+    out_commit(x->out, resp_put_eol(text.len > 0 ? mempcpy(to, text.data, text.len) : to));
+}
+
 #endif

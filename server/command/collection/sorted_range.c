@@ -112,7 +112,7 @@ static bool reply_some_ranks(struct exec *x, void *rest, size_t most)
     while (r->count > 0 && sorted_walk_next(&r->walk, &member, &value)) {
         if (r->scores && x->session->resp == 3)
             reply_array(x, 2);
-        reply_bulk(x, member);
+        reply_one_of_many(x, member);
         if (r->scores)
             reply_score(x, score_of(value));
         r->count--;
