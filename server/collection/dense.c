@@ -232,12 +232,13 @@ static inline const uint8_t *end_of(const uint8_t *image, const struct dense_vie
 static inline void note_moved(uint8_t *image, struct dense_view *v, ptrdiff_t bytes, ptrdiff_t rows)
 {
     v->count += (uint32_t)rows;
+    v->body_len += (uint32_t)bytes;
     v->tags += bytes;
     v->highs = v->tags + v->count;
     v->sizes = v->highs + v->count * v->high_width;
     v->numbers = v->sizes + v->count * v->size_width;
     number_put(image + offsetof(struct dense, head.packed_count), v->count, sizeof(uint16_t));
-    number_put(image + offsetof(struct dense, body), (uint64_t)(v->tags - v->body), sizeof(uint16_t));
+    number_put(image + offsetof(struct dense, body), v->body_len, sizeof(uint16_t));
 }
 
 /* Makes room for an entry of this size, and for its cells. */
@@ -384,33 +385,52 @@ static struct dense_place place_for(const uint8_t *image, const struct dense_vie
             v, &(struct sorted_place){.by = SORTED_BY_BOTH, .score = row->number, .member = row->key.text});
     if (collection_is_ordered(image))
         return (struct dense_place){dense_integers_below(v, row->key.integer), 0};
-    return (struct dense_place){v->count, (uint32_t)(v->tags - v->body)};
+    return (struct dense_place){v->count, v->body_len};
 }
 
-static void insert(uint8_t *image, struct dense_view *v, struct dense_place place, const struct row *row)
+static inline void put_row(uint8_t *image, const struct dense_view *v, struct dense_place place,
+                           const struct row *row)
 {
-    open_row(image, v, place, (ptrdiff_t)row->entry.size);
     dense_entry_put(part(image, v->body) + place.at, &row->entry);
     part(image, v->tags)[place.index] = row->key.tag;
     cell_put(part(image, v->highs), place.index, v->high_width, row->key.integer >> 8);
     cell_put(part(image, v->sizes), place.index, v->size_width, (int64_t)row->entry.size);
     dense_number_put(part(image, v->numbers), place.index, v->number_width, row->number);
+}
+
+static void insert(uint8_t *image, struct dense_view *v, struct dense_place place, const struct row *row)
+{
+    open_row(image, v, place, (ptrdiff_t)row->entry.size);
+    put_row(image, v, place, row);
     if (is_timed(image) && row->number < due_of(v))
         put_due(image, v, row->number);
+}
+
+/* Moves the members of a sorted set from `first` up to `end` by one row, and by so many bytes of the body. */
+static void move_members(uint8_t *image, const struct dense_view *v, struct dense_place first,
+                         struct dense_place end, ptrdiff_t rows, ptrdiff_t bytes)
+{
+    move(image, v->body + first.at, v->body + end.at, bytes);
+    move(image, v->tags + first.index, v->tags + end.index, rows);
+    move(image, v->sizes + first.index * v->size_width, v->sizes + end.index * v->size_width,
+         rows * v->size_width);
+    move(image, v->numbers + first.index * v->number_width, v->numbers + end.index * v->number_width,
+         rows * v->number_width);
 }
 
 static void change_score(uint8_t *image, struct dense_view *v, struct dense_place old, const struct row *row)
 {
     struct dense_place place = place_for(image, v, row);
+    uint32_t size = (uint32_t)row->entry.size;
 
-    if (place.index == old.index || place.index == old.index + 1) {
-        dense_number_put(part(image, v->numbers), old.index, v->number_width, row->number);
-        return;
+    if (place.index <= old.index) {
+        move_members(image, v, place, old, 1, size);
+    } else {
+        move_members(image, v, (struct dense_place){old.index + 1, old.at + size}, place, -1,
+                     -(ptrdiff_t)size);
+        place = (struct dense_place){place.index - 1, place.at - size};
     }
-    close_rows(image, v, old, (ptrdiff_t)row->entry.size, 1);
-    if (place.index > old.index)
-        place = (struct dense_place){place.index - 1, place.at - (uint32_t)row->entry.size};
-    insert(image, v, place, row);
+    put_row(image, v, place, row);
 }
 
 static void change_value(uint8_t *image, struct dense_view *v, struct dense_place place,
@@ -508,6 +528,6 @@ void dense_check(const uint8_t *image)
             last = (struct sorted_place){.by = SORTED_BY_BOTH, .score = score_of(value), .member = member};
         }
     }
-    CHECK(v->body + walk.next.at == v->tags && due == dense_next_due(image, NULL));
+    CHECK(walk.next.at == v->body_len && due == dense_next_due(image, NULL));
     CHECK(v->kind == COLLECTION_SORTED || v->number_width == (is_timed(image) ? sizeof due : 0));
 }

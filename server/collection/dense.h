@@ -52,6 +52,7 @@ static inline void dense_view_of(struct dense_view *v, const uint8_t *image)
     v->size_width = h.size_width;
     v->number_width = h.number_width;
     v->body = image + sizeof h;
+    v->body_len = h.body;
     v->tags = v->body + h.body;
     v->highs = v->tags + v->count;
     v->sizes = v->highs + v->count * v->high_width;

@@ -24,7 +24,6 @@ void dense_draft_begin(struct dense_draft *d, enum collection_kind kind, uint8_t
                                   .size_width = sizeof *d->sizes,
                                   .number_width = sizeof *d->numbers};
     choose_members(d, false);
-    d->used = 0;
     memset(d->last_with_tag, 0, sizeof d->last_with_tag);
     d->due = COLLECTION_NEVER;
 }
@@ -54,7 +53,7 @@ add(struct dense_draft *d, const struct dense_key *key, struct slice value, doub
     struct dense_entry e;
 
     dense_entry_of(&e, v, key->text, value);
-    if (!dense_suits(v->kind, count + 1, d->used + e.size))
+    if (!dense_suits(v->kind, count + 1, d->view.body_len + e.size))
         return COLLECTION_FULL;
     head->flags = collection_flags_for(head, key->text, key->is_integer, value, count + 1);
     if (collection_is_ordered(&head->kind) && (index = dense_integers_below(v, key->integer)) < count) {
@@ -69,13 +68,13 @@ add(struct dense_draft *d, const struct dense_key *key, struct slice value, doub
     } else {
         d->earlier[count] = d->last_with_tag[key->tag];
         d->last_with_tag[key->tag] = (uint16_t)(count + 1);
-        d->starts[count] = (uint16_t)d->used;
+        d->starts[count] = (uint16_t)d->view.body_len;
     }
     d->sizes[count] = (uint16_t)e.size; /* in an ordered set, all sizes are 0 */
     d->numbers[count] = v->kind == COLLECTION_SORTED ? score_of(value) : moment;
     d->due = moment < d->due ? moment : d->due;
-    dense_entry_put(d->body + d->used, &e);
-    d->used += (uint32_t)e.size;
+    dense_entry_put(d->body + d->view.body_len, &e);
+    d->view.body_len += (uint32_t)e.size;
     v->count++;
     return COLLECTION_NEW;
 }
@@ -141,7 +140,7 @@ static uint32_t without_length(uint32_t size)
 size_t dense_draft_end(struct dense_draft *d)
 {
     struct dense *h = &d->head;
-    uint32_t count = d->view.count, body = d->used, sizes = 0;
+    uint32_t count = d->view.count, body = d->view.body_len, sizes = 0;
     uint8_t number_width = 0;
 
     if (d->view.kind == COLLECTION_SORTED) {
@@ -196,7 +195,7 @@ void dense_draft_write(const struct dense_draft *d, uint8_t *image)
         write_sorted(d, image, &v);
         return;
     }
-    memcpy(mempcpy(part(image, v.body), d->body, d->used), d->tags, v.count);
+    memcpy(mempcpy(part(image, v.body), d->body, d->view.body_len), d->tags, v.count);
     for (uint32_t i = 0; i < v.count && v.high_width != 0; i++)
         cell_put(part(image, v.highs), i, v.high_width, d->highs[i]);
     for (uint32_t i = 0; i < v.count && v.size_width != 0; i++)

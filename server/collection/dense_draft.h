@@ -11,8 +11,7 @@
 struct dense_draft {
     struct dense head; /* of the image */
     struct dense_view view;
-    uint32_t used; /* bytes of `body` */
-    double due;    /* the earliest time at which a field expires */
+    double due; /* the earliest time at which a field expires */
     /* If the members are texts, those with the same tag form a list. The links are indexes plus 1. */
     uint16_t last_with_tag[UINT8_MAX + 1], earlier[DENSE_COUNT_MAX];
     uint16_t starts[DENSE_COUNT_MAX]; /* of the entries in `body` */

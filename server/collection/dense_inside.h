@@ -153,7 +153,10 @@ static inline const uint8_t *dense_next_tag(const uint8_t *at, const uint8_t *en
 
         if (key->is_integer && cell_get(v->highs, index, v->high_width) != key->integer >> 8)
             continue;
-        place->at += dense_sizes_between(v, place->index, index);
+        if (index - place->index <= v->count - index)
+            place->at += dense_sizes_between(v, place->index, index);
+        else
+            place->at = v->body_len - dense_sizes_between(v, index, v->count);
         place->index = index;
         if (key->is_integer || dense_text_is(dense_cut(v, *place, &rest), key->text))
             return true;

@@ -26,7 +26,7 @@
 
 struct dense_view {
     const uint8_t *body, *tags, *highs, *sizes, *numbers;
-    uint32_t count;
+    uint32_t count, body_len;
     uint8_t kind;
     bool has_integers; /* the members are in `tags` and `highs` */
     bool has_lengths;  /* each entry begins with the length of its member */
