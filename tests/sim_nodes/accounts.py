@@ -58,6 +58,10 @@ class Accounts(Callers):
                 for k in self.weather.nodes.running():
                     self.run(self.try_at_once, k, self.writes[USER][-2].value)
 
+    def longest_wait(self):
+        """A change waits for serving leases, and some seeds have long ones. This is the server's own limit."""
+        return max(super().longest_wait(), 3 + 3 * self.weather.lease)
+
     def try_at_once(self, k, number):
         """A reply that comes too early is ahead of the change only for a moment."""
         begin = now()

@@ -4,7 +4,9 @@ One client writes and reads the keys. During a fault, a read may be a miss. Afte
 has come since the client saw it last. Two kinds of faults are no upsets:
 * An *outage*: all nodes stop as planned, and start again with their save-files.
 * A *covered crash*: a node is killed while all nodes report that all keys have a second copy. Keys that are not kept
-  are copied in the background, so it may lose those that have changed `lately`."""
+  are copied in the background, so it may lose those that have changed `lately`.
+
+If the last write of a key that is not kept has failed, the cluster removes the outdated value on purpose."""
 from history import GET, MISS, OK, SET, Violation
 from job_history import is_upset
 
@@ -29,6 +31,8 @@ def check(history, upsets=(), outages=(), crashes=(), lately=LATELY):
 
 def loss(write, begin, end, upsets, outages, crashes, lately):
     crashes = [crash for crash in crashes if is_upset([crash], begin, end)]
+    if lately and write.outcome != OK:
+        return None
     if is_upset(upsets, begin, end) or any(lately and write.end > first - lately for first, _ in crashes):
         return None
     if crashes:

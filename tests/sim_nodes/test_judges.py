@@ -273,6 +273,11 @@ class Resting(Judge):
         self.finds("a key was lost although all nodes had save-files", self.check(op(SET, 4, 2), miss(9), outages=[(5, 7)]))
         self.finds(None, self.check(miss(6), op(GET, 9, 1), outages=[(5, 7)]))
 
+    def test_a_failed_write_removes_only_a_cache_key(self):
+        reads = op(SET, 6, 2, REFUSED), miss(9)
+        self.finds(None, self.check(*reads, outages=[(5, 7)]))
+        self.finds("a key was lost although all nodes had save-files", self.check(*reads, outages=[(5, 7)], lately=0))
+
 
 class Pages(Judge):
     LOADED = (op(QUERY, 0, 1), op(FILL, 1, 1))
