@@ -44,7 +44,7 @@ bool round_may_take(const struct exec *x, const struct entry *e)
 
 bool round_find_reach(struct round *r, struct entry *e)
 {
-    return (r->reach = round_choose_reach(r->x, e)) != WAITS_FOR_LOCKS;
+    return (r->reach = round_choose_reach(r, e)) != WAITS_FOR_LOCKS;
 }
 
 /* ---- steps and places ---- */
@@ -390,6 +390,8 @@ static enum take_result take_remote(struct round *r, struct entry *e, const stru
     if ((e == r->first && !round_find_reach(r, e)) ||
         !round_add_step(r, e->command, kind->flags, key->hash, node, &before))
         return ENDS_ROUND;
+    if (r->quiet != NULL)
+        quiet_read_add(x, r->quiet, key_slice(key), node);
     /* An earlier request may change the value, or see a newer one than that of the copy. */
     if (copy.data != NULL && before == NULL && r->reach != REACHES_ONE_NODE &&
         give_copy(r, e, node, copy, &read))
@@ -431,6 +433,12 @@ static enum take_result take_one_key(struct round *r, struct entry *e, const str
     if (e == r->first || !round_add_step(r, e->command, kind->flags, key->hash, node, &before))
         return ENDS_ROUND;
     r->runs = r->runs && run_here(r, e, kind);
+    if (r->quiet != NULL && !r->runs) { /* at its turn, it would see a later value than the reads behind it */
+        quiet_read_falls_short(r->quiet);
+        return ENDS_ROUND;
+    }
+    if (r->quiet != NULL)
+        quiet_read_add(r->x, r->quiet, key_slice(key), ROUTE_HERE);
     r->has_left_write |= r->steps[r->steps_at].is_open_write;
     return kind->blocks ? ENDS_ROUND : TAKEN;
 }
@@ -456,7 +464,7 @@ static enum take_result look_through(struct round *r, struct entry *e)
             taken = take_one_key(r, e, &key, &kind);
         else if (e != r->first && (e->command->flags & CMD_PASSABLE))
             r->runs = false;
-        else if ((e = round_take_several(r, e)) == NULL)
+        else if (r->quiet != NULL || (e = round_take_several(r, e)) == NULL)
             break;
     }
     return taken;
@@ -485,6 +493,12 @@ static bool __attribute__((noinline)) begin_round(struct exec *x, struct entry *
         if (x->out->failed || !ask_answer(r.own, (struct slice){x->out->data + r.mark, x->out->len - r.mark}))
             r.own->end = CALL_LOST;
         out_rollback(x->out, r.mark);
+    }
+    if (r.quiet != NULL && s->queue != NULL) {
+        (void)quiet_read_check_own(s->queue->quiet = r.quiet);
+        quiet_read_ask(x, r.quiet);
+    } else {
+        quiet_read_end(&r.quiet);
     }
     x->first_key = first_key;
     session_doing(s, doing);

@@ -34,8 +34,9 @@
  * 7. A write of one key may release a lock, so it ends a round in which a transaction or a request with
  *    several keys writes. Pushes (rule 4), trims, and further writes of the round's keys do not.
  * 8. No client may notice that the nodes work in parallel. So a round goes to only one node, which keeps its
- *    order, unless its keys are locked (round_span.c). Rules 4 and 7 matter if these locks break, and in the
- *    two cases in which a round reaches all nodes without them: a key has an origin, or a node is of 0.4.0.
+ *    order, unless its keys are locked, or it only reads and is validated afterwards (round_span.c). Rules 4
+ * and 7 matter if these locks break, and in the two cases in which a round reaches all nodes without them: a
+ * key has an origin, or a node is of 0.4.0.
  */
 #ifndef CORRAL_ROUND_H
 #define CORRAL_ROUND_H

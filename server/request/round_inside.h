@@ -32,6 +32,7 @@ enum round_reach {
     REACH_UNKNOWN, /* until the first request is sent */
     REACHES_ONE_NODE,
     REACHES_SPAN,
+    REACHES_QUIET_KEYS, /* it only reads, and is validated afterwards */
     REACHES_ALL_NODES,
     WAITS_FOR_LOCKS
 };
@@ -41,7 +42,8 @@ struct round {
     struct exec *x;
     unsigned modes;
     const struct entry *first;
-    enum round_reach reach; /* see rule 8 */
+    enum round_reach reach;   /* see rule 8 */
+    struct quiet_read *quiet; /* with REACHES_QUIET_KEYS, until the queue gets it */
     struct step *steps;
     unsigned steps_len, steps_cap;
     unsigned steps_at, steps_end; /* those of the current request */
@@ -100,8 +102,9 @@ bool round_find_reach(struct round *r, struct entry *e);
 
 /* ---- round_span.c ---- */
 
-/* `e` is the client's next request. Locks the keys of the next ones if that saves round trips. */
-enum round_reach round_choose_reach(struct exec *x, struct entry *e);
+/* `e` is the client's next request. Locks the keys of the next ones if that saves round trips, or sets
+ * r->quiet. */
+enum round_reach round_choose_reach(struct round *r, struct entry *e);
 
 /* ---- round_send.c ---- */
 

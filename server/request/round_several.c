@@ -8,7 +8,6 @@
 
 #include "server/command/admission/kept_writes.h"
 #include "server/command/handlers.h"
-#include "server/herd/protect.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/outage.h"
 #include "server/nodes/remote/gather/several_nodes.h"
@@ -67,18 +66,9 @@ bool round_has_parts(const struct entry *e)
            c->row_with == NULL && e->request.argc <= ROUND_PART_WORDS;
 }
 
-/* Returns true if the request would wait while another client loads a key. Only a gather can end this wait in
- * time, so a round sends such a part only in a bundle, which leaves it out instead. */
-static bool insists(const struct exec *x, const struct entry *e)
-{
-    for (uint32_t i = 1; (e->command->flags & CMD_ASKS_LATE) && protect_on(x) && i < e->request.argc; i++) {
-        if (protect_has_rule(x, e->request.argv[i]))
-            return true;
-    }
-    return false;
-}
-
-/* Collects the words that the current request has for this node. Returns false if they cannot be sent. */
+/* Collects the words that the current request has for this node. Returns false if they cannot be sent. Only a
+ * gather can end the wait for a load in time, so a part that insists needs a bundle, which leaves it out
+ * instead. */
 static bool make_part(const struct round *r, const struct target *t, const struct entry *e, bool may_bundle,
                       struct part *p)
 {
@@ -93,11 +83,11 @@ static bool make_part(const struct round *r, const struct target *t, const struc
     }
     p->request = (struct request){.argv = p->words, .argc = n};
     p->flags = c->asks == ASK_HOLDERS_OK ? remote_misses_flag(r->x, &p->request, 1, step) : 0;
-    p->bundled = t->takes_bundles && (may_bundle || insists(r->x, e));
+    p->bundled = t->takes_bundles && (may_bundle || several_nodes_insists(r->x, e));
     if (p->bundled && (c->flags & CMD_WRITE)) /* see stages_run_at_once() */
         p->bundled = p->flags == 0 && peer_request_size(&p->request) <= BUNDLED_BYTES &&
                      !request_names_kept_key(r->x, c, &p->request);
-    return p->bundled || !insists(r->x, e);
+    return p->bundled || !several_nodes_insists(r->x, e);
 }
 
 static void send_part(struct round *r, struct target *t, struct forward *f, const struct entry *e,

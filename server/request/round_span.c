@@ -2,6 +2,7 @@
 #include "server/request/round_inside.h"
 
 #include "server/command/handlers.h"
+#include "server/herd/protect.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/link/link.h"
 #include "server/nodes/remote/locks/locking.h"
@@ -72,13 +73,26 @@ static bool is_worth_locks(struct exec *x, struct entry *e)
     return trips > LOCKED_TRIPS;
 }
 
-static bool has_old_node(const struct exec *x)
+static bool is_plain_read(struct exec *x, const struct entry *e)
 {
-    for (const struct link *l = x->worker->links->by_node; l != NULL; l = l->hh.next) {
-        if (link_is_up(l) && !link_takes(l, PEER_LOCK))
-            return true;
-    }
-    return false;
+    const struct command *c = e->command;
+
+    return (c->flags & (CMD_READONLY | CMD_BLOCKING)) == CMD_READONLY && c->flags_with == NULL &&
+           !c->leases && e->key.data != NULL && command_is_of_one_key(c, &e->request) &&
+           !(protect_on(x) && protect_key_has_rule(x, &e->key));
+}
+
+/* Returns true if all requests that a span would cover are reads of one key. */
+static bool only_reads(struct exec *x, struct entry *e)
+{
+    struct piece p;
+
+    if (!is_plain_read(x, e))
+        return false;
+    while (round_has_entry(x, e) && round_may_take(x, e) &&
+           (is_plain_read(x, e) || (e->command->flags & CMD_PASSABLE)))
+        e++;
+    return !find_piece(x, e, &p);
 }
 
 /* Returns false if a key has an origin. */
@@ -100,15 +114,20 @@ static bool add_pieces(struct exec *x, struct entry *e)
     return true;
 }
 
-enum round_reach round_choose_reach(struct exec *x, struct entry *e)
+enum round_reach round_choose_reach(struct round *r, struct entry *e)
 {
+    struct exec *x = r->x;
     struct session *s = x->session;
 
     if (s->locking == NULL) {
-        if (has_old_node(x))
+        if (links_lack(x->worker->links, PEER_LOCK))
             return REACHES_ALL_NODES;
         if (queue_place(s, e->begin) < s->unlocked_until || !wait_budget_is_full(&s->budget) ||
-            !is_worth_locks(x, e) || !locking_begin(x, true))
+            !is_worth_locks(x, e))
+            return REACHES_ONE_NODE;
+        if (r->could_run && only_reads(x, e) && (r->quiet = quiet_read_begin(x)) != NULL)
+            return REACHES_QUIET_KEYS;
+        if (!locking_begin(x, true))
             return REACHES_ONE_NODE;
         if (!add_pieces(x, e)) {
             locking_end(x->worker, s);

@@ -207,6 +207,10 @@ bool round_continue(struct exec *x, struct entry *e)
     struct forward *f = queue_first(s);
     uint64_t ends = queue_place(s, e->end);
 
+    if (s->queue->quiet != NULL && !queue_validate(x))
+        return true;
+    if (s->queue == NULL)
+        return false;
     if (ends <= f->begins || ends > f->ends)
         return false; /* the request was left for its turn */
     if (f->kind == FORWARD_REQUEST && f->nth != 0 && queue_is_plain(x, SERVER_MONITORED) && queue_give(x))

@@ -245,6 +245,11 @@ void store_edit_end(struct store_edit *e)
         pthread_mutex_unlock(&e->shard->lock);
 }
 
+void store_await_writer(struct store *store, uint64_t hash)
+{
+    LOCKED(&shard_of(store, hash)->lock);
+}
+
 bool store_edit_observe(const struct store_edit *e, const struct store_observer *observer)
 {
     bool is_new = e->shard->observer != observer;

@@ -327,6 +327,8 @@ struct store_edit {
 /* Locks the key's shard until store_edit_end(). In between, do no I/O and open no second edit. */
 void store_edit_begin(struct store *store, struct store_local *local, const struct key *key, instant now,
                       struct store_edit *edit);
+/* Waits for the end of an edit that another thread may have open for a key with this hash. */
+void store_await_writer(struct store *store, uint64_t hash);
 struct slice store_edit_unpack(const struct store_edit *edit); /* for store_edit_value() */
 /* Returns the value of the item that was found or is in its grace. It stays valid until the next change of
  * the edit, or until its end. */

@@ -12,6 +12,7 @@ FORMS = ("plain", "multi-key", "pipeline", "noreply", "multi", "watch", "script"
 # Only these errors promise that the request has changed nothing.
 REFUSALS = ("nothing was done", "cannot be executed", "OOM", "EXECABORT", "TRYAGAIN", "BUSY", "NOREPLICAS")
 SCRIPTS = ("script", "undeclared")
+READS_SHARE = 0.2  # of the pipelines. A cluster has a special path for those that only read
 
 
 class Connection(NamedTuple):
@@ -59,6 +60,9 @@ class Recorder:
             self.send_noreply([self.maker.memcached(keys) for _ in range(depth)])
         elif form == "watch":
             self.watch(keys)
+        elif form == "pipeline" and self.maker.random.random() < READS_SHARE:
+            reads = [Command("GET", [choose(keys)], 0) for _ in range(depth + 2)]
+            self.send([Planned("plain", [read], [self.maker.words(read)]) for read in reads])
         elif form == "pipeline":
             inner = [other for other in forms if other not in ("pipeline", "noreply", "watch")] * 3 + ["plain"]
             self.send([self.plan(choose(inner), keys) for _ in range(depth)])

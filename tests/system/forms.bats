@@ -11,3 +11,7 @@ setup() { load helper; }
 @test "the model of snapshots holds, and finds planted mistakes" {
     python3 -B "$BATS_TEST_DIRNAME/forms/snapshot_model.py"
 }
+
+@test "the model of reads without locks holds, and finds planted mistakes" {
+    python3 -B "$BATS_TEST_DIRNAME/forms/quiet_reads_model.py"
+}

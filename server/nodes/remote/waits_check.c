@@ -59,6 +59,8 @@ static bool will_be_woken(const struct conn *c)
 {
     const struct session *s = &c->session;
 
+    if (s->queue != NULL && s->queue->quiet != NULL && quiet_read_verdict(s->queue->quiet) == QUIET_PENDING)
+        return true;
     return c->woken || c->timer.place != 0 || (s->gather != NULL && s->gather->under_way > 0) ||
            (s->queue != NULL && queue_awaited(s->queue)->ask->state == ASK_SENT);
 }

@@ -611,7 +611,8 @@ bool joint_still_here(struct exec *x)
     if (links->joint->placed.command->asks == ASK_BY_QUEUE &&
         (!joint_script_may_write(x) || (has_script(x->session->transaction) && !joint_script_may_begin(x))))
         return false;
-    if (links->joint->placed.command->asks == ASK_BY_QUEUE && (!snapshot_may_read(x) || lacks_watched_key(x)))
+    if (links->joint->placed.command->asks == ASK_BY_QUEUE ? !snapshot_may_read(x) || lacks_watched_key(x)
+                                                           : !quiet_read_still_holds(x))
         check.all = false;
     else if (joint_keys_version(j) == links->joint->placed.version && joint_keys_sizes(j).guests == 0)
         return true;

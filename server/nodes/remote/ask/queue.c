@@ -113,6 +113,7 @@ static void end_round(struct session *s)
 {
     struct queue *q = s->queue;
 
+    quiet_read_end(&q->quiet);
     if (q->front != NULL)
         ask_release(q->front);
     s->asks_bytes -= size_for(q->cap) + q->steps_cap * sizeof *q->steps;
@@ -269,6 +270,44 @@ bool queue_is_overtaken(const struct queue *q)
     return false;
 }
 
+static bool has_answered_all(const struct forward *f)
+{
+    struct slice left = f->ask->reply, part;
+    uint32_t answered = 0;
+
+    if (f->ask->state != ASK_ANSWERED || f->nth == 0)
+        return f->ask->state == ASK_ANSWERED;
+    while (peer_next_part(&left, &part) && part.len > 0 && part.data[0] == PEER_OK)
+        answered++;
+    return answered == f->ask->users;
+}
+
+bool queue_validate(struct exec *x)
+{
+    struct session *s = x->session;
+    struct queue *q = s->queue;
+    enum quiet_verdict verdict = quiet_read_verdict(q->quiet);
+
+    CHECK(verdict != QUIET_UNASKED);
+    if (verdict == QUIET_PENDING) {
+        s->parked = PARK_CALL;
+        s->waits_by_wish = s->yields = false;
+        s->park_until = s->park_look = (instant){0};
+        return false;
+    }
+    for (const struct forward *f = q->of + q->at; verdict == QUIET_HOLDS && f < q->of + q->len; f++) {
+        if (q->at > 0 || (f->nth <= 1 && !has_answered_all(f)))
+            quiet_read_spoil(q->quiet);
+    }
+    if (verdict == QUIET_SILENT)
+        quiet_read_charge(x, q->quiet);
+    if (quiet_read_verdict(q->quiet) == QUIET_HOLDS)
+        quiet_read_end(&q->quiet);
+    else
+        queue_leave(s);
+    return true;
+}
+
 /* The request has ended without a reply. From now on, it has an ask of its own, unless memory is short. */
 static void leave_bundle(struct exec *x, struct forward *f, enum call_end end)
 {
@@ -422,7 +461,7 @@ void queue_answer(struct worker *w, struct dispatch_input *in)
     x->session = s;
     s->queue->holds = false;
     queue_put_held(s, x->out);
-    if (!queue_is_plain(x, SERVER_MONITORED))
+    if ((s->queue->quiet != NULL && !queue_validate(x)) || !queue_is_plain(x, SERVER_MONITORED))
         return;
     while ((f = queue_first(s)) != NULL && f->begins == queue_place(s, in->consumed) &&
            x->out->len + x->out->pinned_bytes < EXEC_TURN_BYTES) {

@@ -65,7 +65,8 @@ struct queue {
     struct ask *front;     /* the replies to earlier requests that queue_hold() keeps, or NULL */
     struct step *steps;    /* in the order of the requests; owned */
     unsigned steps_len, steps_cap;
-    uint64_t resumed_at; /* the end of the last request at whose turn others were sent again */
+    struct quiet_read *quiet; /* until the replies of a round without locks are validated; owned */
+    uint64_t resumed_at;      /* the end of the last request at whose turn others were sent again */
     struct forward of[];
 };
 
@@ -143,6 +144,9 @@ struct forward *queue_add_first(struct exec *x, const struct entry *e);
 
 /* ---- replies ---- */
 
+/* With `quiet`: call it before any reply is used. Returns false if the client waits for the verdict. If the
+ * replies are invalid, the session has no queue afterwards, so its requests are executed again. */
+bool queue_validate(struct exec *x);
 /* Returns the place of the client's next request, or NULL if it is not in the queue. If the request was in
  * a bundle and got no reply, it gets an ask of its own. If it was deferred, it leaves the queue. */
 struct forward *queue_find(struct exec *x, const struct entry *e);

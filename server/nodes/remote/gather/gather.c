@@ -61,6 +61,7 @@ void gather_end(struct session *s)
         g->free_snapshot(g->snapshot);
     if (g->scan != NULL)
         g->free_scan(g->scan);
+    quiet_read_end(&g->quiet);
     for (uint32_t i = 0; i < g->parts_len; i++)
         ask_release(g->parts[i]);
     free(g->parts);

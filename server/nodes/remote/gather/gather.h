@@ -58,6 +58,7 @@ struct gather {
     struct cluster_scan *scan;
     void (*free_scan)(struct cluster_scan *scan);
     size_t scan_bytes;
+    struct quiet_read *quiet; /* for several_nodes.c, if the read has no locks; snapshot/quiet_reads.h */
     uint32_t under_way;
     uint32_t failures; /* how many calls have ended without a reply */
     struct ask **parts;

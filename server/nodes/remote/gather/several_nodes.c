@@ -16,12 +16,22 @@
 #include "server/nodes/remote/ask/remote_misses.h"
 #include "server/nodes/remote/copies/tracked.h"
 #include "server/nodes/remote/gather/gather.h"
+#include "server/nodes/remote/link/link.h"
 #include "server/nodes/remote/locks/locking.h"
 #include "server/store/eviction/moved.h"
 
 bool several_nodes_knows(const struct command *command)
 {
     return command->asks >= ASK_HOLDERS_LIST && command->asks <= ASK_HOLDERS_OK;
+}
+
+bool several_nodes_insists(const struct exec *x, const struct entry *e)
+{
+    for (uint32_t i = 1; (e->command->flags & CMD_ASKS_LATE) && protect_on(x) && i < e->request.argc; i++) {
+        if (protect_has_rule(x, e->request.argv[i]))
+            return true;
+    }
+    return false;
 }
 
 /* ---- asking ---- */
@@ -134,7 +144,8 @@ static bool has_begun(const struct gather *g)
 static bool lacks_locks(const struct exec *x)
 {
     return x->session->dialect == DIALECT_RESP && x->session->locking == NULL && !locking_covers(x) &&
-           !(x->server->modes & SERVER_BEHIND) && !has_begun(gather_of(x));
+           !(x->server->modes & SERVER_BEHIND) && !has_begun(gather_of(x)) &&
+           (gather_of(x) == NULL || gather_of(x)->quiet == NULL);
 }
 
 static bool has_several_holders(const struct gather *g)
@@ -176,6 +187,8 @@ static bool ask(struct exec *x, struct gather *g, const struct command *command,
         g->may_block_itself |= g->insists && remote_misses_may_block_itself(x, key);
         open |= g->from[k] == FROM_OPEN;
     }
+    if (is_giving_up && g->quiet != NULL)
+        quiet_read_spoil(g->quiet);
     if (has_several_holders(g) && lacks_locks(x) && !is_giving_up) { /* another worker has just moved a key */
         gather_restart(x, g);
         return true;
@@ -536,6 +549,62 @@ static bool is_answered_by_copies(struct exec *x, const struct entry *e)
     return false;
 }
 
+/* Returns true if the request is a read that begins without locks. */
+static bool reads_quietly(struct exec *x, const struct entry *e)
+{
+    struct quiet_read *quiet;
+    struct gather *g;
+
+    if (!(e->command->flags & CMD_READONLY) || exec_outcome(x) != PARK_FRESH || several_nodes_insists(x, e) ||
+        (quiet = quiet_read_begin(x)) == NULL)
+        return false;
+    if ((g = several_nodes_new(x, e->command, &e->request)) == NULL)
+        quiet_read_end(&quiet);
+    else
+        g->quiet = quiet;
+    return g != NULL;
+}
+
+static void ask_for_ages(struct exec *x, const struct gather *g, const struct request *rq)
+{
+    for (uint32_t k = 0; k < g->keys; k++) {
+        const struct ask *p = g->from[k] != FROM_HERE ? g->parts[g->from[k]] : NULL;
+
+        quiet_read_add(x, g->quiet, rq->argv[k + 1],
+                       p != NULL ? view_find(x->worker->routes.routes->view, &p->to) : ROUTE_HERE);
+    }
+    quiet_read_ask(x, g->quiet);
+}
+
+/* Call it after ask(), with its result. A part that was sent again has no AGE behind it. */
+static enum quiet_verdict go_on_quietly(struct exec *x, struct gather *g, const struct request *rq, bool open)
+{
+    enum quiet_verdict verdict = quiet_read_verdict(g->quiet);
+
+    if (open || g->failures > 0 || g->over || (verdict == QUIET_HOLDS && g->under_way > 0))
+        quiet_read_spoil(g->quiet);
+    if (quiet_read_verdict(g->quiet) == QUIET_UNASKED)
+        ask_for_ages(x, g, rq);
+    if (quiet_read_verdict(g->quiet) == QUIET_HOLDS)
+        (void)quiet_read_check_own(g->quiet);
+    if (quiet_read_verdict(g->quiet) == QUIET_PENDING && !gather_waits(x, g, true))
+        quiet_read_spoil(g->quiet);
+    if ((verdict = quiet_read_verdict(g->quiet)) == QUIET_SILENT) {
+        counter_add(x->counters, locks_skipped, 1);
+        quiet_read_end(&g->quiet);
+    }
+    return verdict;
+}
+
+/* The request may have stopped waiting for a load, but it has to wait for its locks. */
+static bool lock_after_all(struct exec *x, const struct entry *e)
+{
+    gather_end(x->session);
+    if (exec_outcome(x) != PARK_FRESH)
+        x->session->outcome = PARK_WOKEN;
+    return locking_ready(x, e);
+}
+
 /* Keys that had one holder may have got several while the request looked for it. Returns false if it waits.
  */
 static bool lock_keys(struct exec *x, const struct entry *e)
@@ -548,7 +617,7 @@ static bool lock_keys(struct exec *x, const struct entry *e)
     if (!place.many_holders)
         return true;
     gather_end(x->session);
-    return (!place.joint_keys && is_answered_by_copies(x, e)) || locking_ready(x, e);
+    return (!place.joint_keys && (is_answered_by_copies(x, e) || reads_quietly(x, e))) || locking_ready(x, e);
 }
 
 bool several_nodes_ready(struct exec *x, const struct entry *e, struct request **rq)
@@ -556,12 +625,17 @@ bool several_nodes_ready(struct exec *x, const struct entry *e, struct request *
     const struct command *command = e->command;
     bool shows = command->asks == ASK_HOLDERS_LIST || command->asks == ASK_HOLDERS_HITS;
     struct key_words keys = command_keys(command, *rq);
+    enum quiet_verdict verdict = QUIET_UNASKED;
     struct gather *g;
     bool open;
 
     if (!lock_keys(x, e) || ((g = gather_of(x)) == NULL && (g = several_nodes_new(x, command, *rq)) == NULL))
         return false;
     open = ask(x, g, command, *rq);
+    if (g->quiet != NULL && (verdict = go_on_quietly(x, g, *rq, open)) == QUIET_PENDING)
+        return false;
+    if (verdict == QUIET_SPOILED)
+        return lock_after_all(x, e) && several_nodes_ready(x, e, rq);
     g->is_cut_off = open && is_cut_off(x, command, *rq);
     if (gather_waits(x, g, open && !g->is_cut_off) || gather_is_too_long(x, g))
         return false;

@@ -13,8 +13,8 @@
  * them is kept. A write returns an error although a part of it may have been executed. The same goes for all
  * keys of a holder that cannot get one of these keys back from the joint node.
  *
- * The keys are locked meanwhile (locks/locking.h), except for memcached, which promises no atomic multi-get.
- */
+ * The keys are locked meanwhile (locks/locking.h), or validated afterwards (snapshot/quiet_reads.h), except
+ * for memcached, which promises no atomic multi-get. */
 #ifndef CORRAL_SEVERAL_NODES_H
 #define CORRAL_SEVERAL_NODES_H
 
@@ -31,6 +31,8 @@ struct entry;
 bool several_nodes_ready(struct exec *x, const struct entry *e, struct request **rq);
 void several_nodes_end(struct exec *x, const struct command *command);
 
+/* Returns true if the request would wait while another client loads a key with a rule. */
+bool several_nodes_insists(const struct exec *x, const struct entry *e);
 /* Begins the gather of such a request, for a caller that has sent its parts before. Returns NULL if memory
  * is short. */
 struct gather *several_nodes_new(struct exec *x, const struct command *command, const struct request *rq);

@@ -810,6 +810,12 @@ struct call *call_message(struct worker *w, uint16_t to, struct slice bytes, con
     return c;
 }
 
+void call_waits_if_busy(void *arg, uint32_t ms)
+{
+    (void)arg;
+    (void)ms;
+}
+
 void call_count_silence_from_now(struct call *c)
 {
     c->began = clock_steady();

@@ -119,6 +119,8 @@ struct call *call_room(struct worker *w, uint16_t to, size_t size, const struct 
 /* For a link that is not up: sends nothing, and ends with CALL_ANSWERED as soon as the link is up, so that
  * its features are known. If the handshake fails, it ends with CALL_UNSENT. It uses only `done` and `arg`. */
 struct call *call_connect(struct worker *w, uint16_t to, const struct call_options *options);
+/* A `told` for a call that only has to wait for a busy node. */
+void call_waits_if_busy(void *arg, uint32_t ms);
 /* Returns how a request ends with this status in its answer. */
 enum call_end call_end_of(uint8_t status);
 /* Like call_begin(), for a message that is not a client's request. */

@@ -36,6 +36,7 @@
 #include "server/nodes/remote/news/script_text.h"
 #include "server/nodes/remote/news/stream_news.h"
 #include "server/nodes/remote/copies/tracked.h"
+#include "server/nodes/remote/snapshot/quiet_reads.h"
 #include "server/nodes/remote/link/call.h"
 #include "server/nodes/remote/link/handshake.h"
 #include "server/nodes/remote/link/link_path.h"
@@ -231,11 +232,14 @@ struct links {
     struct stream_news_state streams;
     struct tracked_state tracked;
     struct script_text_state scripts;
+    struct quiet_reads_guess quiet_reads;
     /* These two belong to higher layers, so the worker creates and frees them. */
     struct inbound_state *inbound;
     struct joint_state *joint;
 };
 
+/* Returns true if a node has a version that does not understand this kind of frame. */
+bool links_lack(const struct links *links, enum peer_kind kind);
 /* Returns a number that changes whenever links may have to end, because a key was removed or because links
  * now have to be encrypted. */
 uint64_t link_demands(const struct server *server);

@@ -416,3 +416,12 @@ void links_check(const struct links *links)
     }
     CHECK(dirty == 0 && ending == links->ending && gone == links->gone && calls == links->calls);
 }
+
+bool links_lack(const struct links *links, enum peer_kind kind)
+{
+    const struct link *l = links->by_node;
+
+    while (l != NULL && !(link_is_up(l) && !link_takes(l, kind)))
+        l = l->hh.next;
+    return l != NULL;
+}

@@ -5,6 +5,7 @@
 
 #include "protocol/key_names.h"
 #include "server/core/batch.h"
+#include "server/core/changes.h"
 #include "server/core/pause.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/near/key_locks.h"
@@ -179,6 +180,8 @@ void lock_share_take(struct exec *x, uint64_t coordinator, struct slice body, co
     size_t at = out_mark(answer);
     uint8_t flags;
 
+    if (!s.writes) /* the next reads may then need no locks: snapshot/quiet_reads.h */
+        changes_note_times(x->server, x->steady);
     out_free(&s.keys);
     out_free(&s.nodes);
     out_append(answer, (uint8_t[]){(uint8_t)state, 0}, SHARE_ANSWER_BYTES);

@@ -6,6 +6,7 @@
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/locks/lock_share.h"
 #include "server/nodes/remote/locks/locking.h"
+#include "server/nodes/remote/snapshot/quiet_reads.h"
 #include "server/push/park.h"
 
 static const char waits_for_lock[] = "a-lock";
@@ -129,7 +130,7 @@ bool lock_waits_delay_read(struct exec *x, const struct request *rq)
 
     for (uint32_t i = 1; key_locks_some(x->server->key_locks) && !locking_covers(x) && i < rq->argc; i++)
         use_key(&used, rq->argv[i]);
-    return used.is_locked;
+    return used.is_locked || !quiet_read_still_holds(x);
 }
 
 bool lock_waits_delay_pop(struct exec *x, const struct command *c, const struct request *rq)

@@ -13,7 +13,7 @@
 bool lock_waits_admit(struct exec *x, const struct command *command, const struct request *rq);
 /* The same for a script that may use any key. No span gets locks here until lock_waits_end(). */
 bool lock_waits_admit_script(struct exec *x);
-/* Returns true if a request that only reads has to wait, if all its arguments are keys. */
+/* For a request whose arguments are all keys. Returns true if it must not use what it has just read. */
 bool lock_waits_delay_read(struct exec *x, const struct request *rq);
 /* Returns true if a waiting request must not be served now, because it would push to a locked list. */
 bool lock_waits_delay_pop(struct exec *x, const struct command *command, const struct request *rq);

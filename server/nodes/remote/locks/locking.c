@@ -315,18 +315,18 @@ static void on_answered(void *arg, struct call *call, const struct call_answer *
         call->link->has_guests = answer->bytes.data[1] & SHARE_HAS_GUESTS;
 }
 
-/* With this function, a call waits for a busy node. */
-static void on_told(void *arg, uint32_t ms)
-{
-    (void)arg;
-    (void)ms;
-}
-
 /* A write waits for a silent node as long as it would without locks. A pipeline loses nothing without them.
  */
 static bool is_patient(const struct locking *l)
 {
     return l->writes && !l->is_pipeline;
+}
+
+/* A span may have waited for a lock of another one that needs the same node, and has found it silent. */
+static bool has_waited_for_silent(const struct exec *x, const struct party *p)
+{
+    return !is_patient(p->locking) && since(x->steady, p->locking->began).ms >= KEY_LOCKS_LOOK_MS &&
+           lock_node_has_failed(x, &p->id);
 }
 
 static void ask_other(struct exec *x, struct party *p, struct slice body)
@@ -337,9 +337,13 @@ static void ask_other(struct exec *x, struct party *p, struct slice body)
                              .max_wait_ms = (uint32_t)option_live(x->options, cluster_forward_timeout),
                              .silence_ms = is_patient(l) ? 0 : (uint32_t)lock_max_silence(x).ms,
                              .done = link_is_up(link) ? on_answered : on_connected,
-                             .told = on_told,
+                             .told = call_waits_if_busy,
                              .arg = p};
 
+    if (has_waited_for_silent(x, p)) {
+        set_back(l, NODE_IS_SILENT);
+        return;
+    }
     if (!link_is_up(link))
         p->call = call_connect(x->worker, p->member, &o);
     else if (link_takes(link, PEER_LOCK))
@@ -546,7 +550,7 @@ static void give_up(struct exec *x, struct locking *l)
 {
     unlock_from(x->worker, l, 0);
     if (l->setback == NODE_IS_SILENT)
-        wait_budget_charge(x, l->locks_since);
+        wait_budget_charge(x, is_patient(l) ? l->locks_since : l->began);
     else if (l->moves_since.ms != 0 && is_before(l->moves_since, x->steady))
         wait_budget_charge(x, l->moves_since);
     if (l->is_pipeline)

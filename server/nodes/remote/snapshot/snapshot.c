@@ -23,7 +23,6 @@ enum {
     REDIRECTS_MAX = 32,
     /* Further redirects mean that nodes disagree about a key, so the next question comes after a pause. */
     QUICK_REDIRECTS = 4,
-    DRIFT_PART = 4 /* the clock of another node may be faster by one part in so many */
 };
 
 struct snapshot {
@@ -139,18 +138,6 @@ static bool follow_redirects(struct exec *x, struct gather *g, struct snapshot *
     return some;
 }
 
-/* Returns the time since the attempt began. A paused machine may stop some of its clocks. */
-static int64_t elapsed_ns(const struct snapshot *s)
-{
-    struct clock_sample now;
-    int64_t us = 0;
-
-    clock_sample_now(&now);
-    for (unsigned clock = 0; clock < SERVING_CLOCKS; clock++)
-        us = MAX(us, now.us[clock] - s->began.us[clock]);
-    return (us + 1) * 1000;
-}
-
 /* Returns how many shares of other nodes are not quiet. *last is one of them. */
 static unsigned count_busy(const struct gather *g, int64_t age_ns, uint32_t *last)
 {
@@ -196,8 +183,7 @@ static enum outcome send_checks(struct exec *x, struct gather *g, struct snapsho
 /* All shares have been read. Chooses the moment of the snapshot. */
 static enum outcome choose_moment(struct exec *x, struct gather *g, struct snapshot *s)
 {
-    int64_t age_ns = elapsed_ns(s);
-    unsigned busy = count_busy(g, age_ns + age_ns / DRIFT_PART, &s->skipped);
+    unsigned busy = count_busy(g, share_quiet_ns(&s->began), &s->skipped);
     bool is_own_quiet;
 
     out_clear(&s->own.hashes, SIZE_MAX);

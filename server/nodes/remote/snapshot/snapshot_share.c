@@ -93,6 +93,29 @@ int64_t share_changed_ns(const struct share_keys *keys)
     return last_ns;
 }
 
+/* Clients can see a change a moment before its time is noted. The shard is locked meanwhile. */
+void share_await_writers(const struct share_keys *keys)
+{
+    size_t count;
+    const uint64_t *hashes = hashes_of(keys, &count);
+
+    for (size_t i = 0; keys->x->server->workers_len > 1 && i < count; i++)
+        store_await_writer(keys->x->store, hashes[i]);
+}
+
+/* A paused machine may stop some of its clocks. */
+int64_t share_quiet_ns(const struct clock_sample *began)
+{
+    enum { DRIFT_PART = 4 /* the clock of another node may be faster by one part in so many */ };
+    struct clock_sample now;
+    int64_t us = 0;
+
+    clock_sample_now(&now);
+    for (unsigned clock = 0; clock < SERVING_CLOCKS; clock++)
+        us = MAX(us, now.us[clock] - began->us[clock]);
+    return (us + 1) * (1000 + 1000 / DRIFT_PART);
+}
+
 /* ---- answering another node ---- */
 
 static void add_and_count(void *arg, struct slice name)
@@ -110,20 +133,9 @@ static void add_and_count(void *arg, struct slice name)
     out_append(&keys->hashes, &key.hash, sizeof key.hash);
 }
 
-/* Clients can see a change a moment before its time is noted. The shard is locked meanwhile. */
-static void await_writer(void *arg, struct slice name)
+static void check(const struct share_keys *keys)
 {
-    struct exec *x = arg;
-    struct key key = store_key_in(x->store, x->db, name);
-    struct store_edit edit;
-
-    store_edit_begin(x->store, x->local, &key, x->now, &edit);
-    store_edit_end(&edit);
-}
-
-static void check(const struct share_keys *keys, const struct entry *exec)
-{
-    keys_each(keys->x, exec->command, &exec->request, await_writer, keys->x);
+    share_await_writers(keys);
     reply_array(keys->x, 0);
     put_stamp(keys, 0);
 }
@@ -139,7 +151,7 @@ void share_serve(struct exec *x, const struct share_terms *terms, struct entry *
     changes_note_times(x->server, x->steady);
     keys_each(x, exec->command, &exec->request, add_and_count, &keys);
     if (is_here && terms->is_check) {
-        check(&keys, exec);
+        check(&keys);
     } else if (is_here) {
         run(x, exec);
         if (!x->out->failed && out_mark(x->out) > mark && x->out->data[mark] == '*')

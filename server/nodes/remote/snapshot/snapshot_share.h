@@ -14,6 +14,8 @@
 #include "server/core/command.h"
 #include "server/nodes/near/key_locks.h"
 
+struct clock_sample;
+
 struct share_terms {
     bool is_check;
     uint64_t token; /* of the transaction's locks, or 0 */
@@ -50,6 +52,11 @@ void share_add_key(void *keys, struct slice name);
 /* Returns when one of the keys last changed, or 0 if there are none. Changes before their lock do not count.
  */
 int64_t share_changed_ns(const struct share_keys *keys);
+/* Call it first, unless the request is alone with these keys. */
+void share_await_writers(const struct share_keys *keys);
+/* Returns for how long the keys of another node must not have changed, by its clock, so that they have not
+ * changed since this moment. */
+int64_t share_quiet_ns(const struct clock_sample *began);
 
 /* ---- answering another node ---- */
 
