@@ -12,6 +12,7 @@
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/link/link.h"
 #include "server/nodes/remote/locks/locking.h"
+#include "server/push/push.h"
 #include "server/request/parse.h"
 #include "server/request/stages.h"
 
@@ -344,7 +345,8 @@ static inline struct key examine(struct exec *x, const struct entry *e, struct k
         ((c->flags & CMD_MOVABLE_KEYS) && plan_needs_joint_node(x, c, &e->request)))
         return (struct key){0};
     key = entry_key(x, e, room);
-    if (key.data != NULL && command_is_script(c) && !hooks.script_keeps_to_keys(x, c, &e->request))
+    if (key.data != NULL && command_is_script(c) &&
+        ((x->session->modes & SESSION_TRACKING) || !hooks.script_keeps_to_keys(x, c, &e->request)))
         return (struct key){0};
     is_first_key = key.data == e->key.data && key.db == e->key.db && key.data != NULL;
     kind->flags = command_flags(c, &e->request);
@@ -505,13 +507,23 @@ static bool __attribute__((noinline)) begin_round(struct exec *x, struct entry *
     return false;
 }
 
+/* CLIENT CACHING and CLIENT REPLY SKIP only apply to the next request. */
+static bool session_allows_round(const struct exec *x)
+{
+    const struct session *s = x->session;
+
+    return (s->replies == REPLY_ON || s->replies == REPLY_OFF) &&
+           queue_is_open(x, SESSION_TRACKING | (s->resp == 3 ? SESSION_SUBSCRIBED : 0), 0) &&
+           !((s->modes & SESSION_TRACKING) && s->push->tracking.caching);
+}
+
 bool round_run(struct exec *x, struct entry *e, unsigned modes)
 {
     const struct session *s = x->session;
 
     /* A request that has waited for an element (HOLDS_POP) may have got it already. If its key has left this
      * node since then, another node would take a second element, which no client would get. */
-    if (x->asked != NULL || !queue_is_plain_if_permitted(x, 0) ||
+    if (x->asked != NULL || !session_allows_round(x) ||
         routes_all_here(x->server, x->worker->routes.routes) ||
         (s->holding & (HOLDS_GATHER | HOLDS_JOINT | HOLDS_POP | HOLDS_LOCK_TURN)) || locking_is_for_one(s) ||
         session_waits_no_more(s) || !round_has_entry(x, e + 1))

@@ -11,6 +11,7 @@
  *    round, because it could change the meaning of those behind it. So does a request that may wait for an
  *    element, one that the user has no right to, and a script that may use keys which it does not
  *    declare. Other scripts may push, so they share no round with transactions or requests with several keys.
+ *    With CLIENT TRACKING, a round takes only commands with one key, each in a frame of its own.
  * 2. Requests for the same key keep their order, although the other node may not execute one of them at once,
  *    for example because the key is just moving. That node then leaves out the later ones, too
  *    (inbound/round_order.h), and they are sent again at the turn of the first one (round_turn.c). If the key

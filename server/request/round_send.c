@@ -4,6 +4,7 @@
 #include "server/base/check.h"
 #include "server/command/memcache/memcache.h"
 #include "server/nodes/remote/ask/outage.h"
+#include "server/nodes/remote/copies/tracked.h"
 #include "server/nodes/remote/news/protection_news.h"
 #include "server/nodes/remote/link/detour.h"
 #include "server/nodes/remote/link/link.h"
@@ -73,6 +74,8 @@ void round_send_request(struct round *r, struct target *t, struct forward *f, co
                         const struct key *key, uint8_t marks)
 {
     f->nth = 0;
+    if (r->x->session->modes & SESSION_TRACKING)
+        tracked_before_sending(r->x, e);
     forward_send(r->x, f, e, key, marks | marks_of(t));
     note_frame(t, f->ask);
 }

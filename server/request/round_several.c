@@ -259,7 +259,7 @@ struct entry *round_take_several(struct round *r, struct entry *e)
     /* In these modes, a stage may refuse the request before any node has executed a part, or has to see it.
      */
     if ((r->modes & (SERVER_STANDBY | SERVER_DISK | SERVER_ORIGINS | SERVER_MONITORED)) || r->has_script ||
-        (e == r->first && r->x->session->outcome != PARK_FRESH))
+        (r->modes & SESSION_TRACKING) || (e == r->first && r->x->session->outcome != PARK_FRESH))
         return NULL;
     if ((e->command->handler != cmd_multi && !round_has_parts(e)) ||
         (e == r->first && !round_find_reach(r, e)))

@@ -587,7 +587,7 @@ static void pass_stages(struct exec *x, struct entry *e, unsigned modes)
     if (modes & SERVER_MONITORED)
         monitor_begin(x->session, queue_place(x->session, e->end));
     if (tracks)
-        tracked_before(x, e->command, &p.whole);
+        tracked_before(x, e);
     if (__builtin_expect((x->session->holding & (HOLDS_POP | HOLDS_TRACE)) != 0, 0))
         verdict = begin_specially(&p);
     for (size_t i = first_stage(x); i < STAGES && verdict == GO_ON; i++) {

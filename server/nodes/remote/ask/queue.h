@@ -66,6 +66,7 @@ struct queue {
     struct step *steps;    /* in the order of the requests; owned */
     unsigned steps_len, steps_cap;
     struct quiet_read *quiet; /* until the replies of a round without locks are validated; owned */
+    uint64_t told;            /* for copies/tracked.c: tracking_state.told when the round was sent */
     uint64_t resumed_at;      /* the end of the last request at whose turn others were sent again */
     struct forward of[];
 };
@@ -95,15 +96,22 @@ static inline const struct forward *queue_awaited(const struct queue *q)
     return first;
 }
 
-/* Like queue_is_plain(), for a caller that checks the rights of the user itself. */
-static inline bool queue_is_plain_if_permitted(const struct exec *x, unsigned more_modes)
+/* Returns true if no stage would refuse or delay a request that the user has the right to send, and the
+ * session has no further modes than these. */
+static inline bool queue_is_open(const struct exec *x, unsigned session_modes, unsigned more_modes)
 {
     const struct session *s = x->session;
     unsigned modes = atomic_load_explicit(&x->server->modes, memory_order_relaxed);
 
-    return s->replies == REPLY_ON && s->authenticated && !s->redirects &&
-           (s->modes & ~(unsigned)(SESSION_NO_TOUCH | SESSION_LIMITED)) == 0 &&
+    return s->authenticated && !s->redirects &&
+           (s->modes & ~(SESSION_NO_TOUCH | SESSION_LIMITED | session_modes)) == 0 &&
            !(modes & (SERVER_PAUSED | SERVER_USERS | SERVER_BUSY | SERVER_BEHIND | more_modes));
+}
+
+/* Like queue_is_plain(), for a caller that checks the rights of the user itself. */
+static inline bool queue_is_plain_if_permitted(const struct exec *x, unsigned more_modes)
+{
+    return x->session->replies == REPLY_ON && queue_is_open(x, 0, more_modes);
 }
 
 /* Returns true if no mode of the session or the server changes how requests are executed or answered. */

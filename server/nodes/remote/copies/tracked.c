@@ -14,6 +14,7 @@
 #include "server/push/tracking_peers.h"
 #include "server/push/push.h"
 #include "server/push/tracking.h"
+#include "server/nodes/remote/ask/queue.h"
 #include "server/nodes/remote/link/link.h"
 
 enum {
@@ -79,8 +80,24 @@ static bool is_sure(const struct exec *x, const struct tracked_request *r)
     return r->told == told_so_far(x) && !(has_prefixes(x) && x->session->redirects);
 }
 
-void tracked_before(struct exec *x, const struct command *c, const struct request *rq)
+void tracked_before_sending(struct exec *x, const struct entry *e)
 {
+    x->session->queue->told = told_so_far(x);
+    x->session->push->tracking.request.reads =
+        each_tracked(x, e->command, &e->request, has_prefixes(x) ? NULL : tracking_note);
+}
+
+static bool was_sent_by_round(const struct session *s, const struct entry *e)
+{
+    const struct forward *f = queue_first(s);
+
+    return f != NULL && f->ends == queue_place(s, e->end) && f->steps_end > 0 && !f->is_deferred;
+}
+
+void tracked_before(struct exec *x, const struct entry *e)
+{
+    const struct command *c = e->command;
+    const struct request *rq = &e->request;
     struct tracked_request *r;
 
     if (push_of(x) == NULL || (x->asked != NULL && !nodes_listen(x)))
@@ -88,7 +105,10 @@ void tracked_before(struct exec *x, const struct command *c, const struct reques
     r = &x->session->push->tracking.request;
     if (!r->noted) {
         r->reads = each_tracked(x, c, rq, NULL);
-        return;
+        if (!r->reads || !was_sent_by_round(x->session, e))
+            return;
+        r->noted = true;
+        r->told = x->session->queue->told;
     }
     /* Now, because the transaction is gone when EXEC has its reply. This is early enough: the worker delivers
      * no invalidation until the request has been answered or waits again. */

@@ -25,14 +25,17 @@
 #include "server/core/command.h"
 
 struct asked;
+struct entry;
 struct receipt;
 struct link;
 struct links;
 
 /* Call these before and after each pass through the stages, for a client that tracks keys and for a node that
  * asks for such a client. */
-void tracked_before(struct exec *x, const struct command *command, const struct request *rq);
+void tracked_before(struct exec *x, const struct entry *e);
 void tracked_after(struct exec *x, const struct command *command, const struct request *rq);
+/* A round is about to send this request before its turn (request/round.h). */
+void tracked_before_sending(struct exec *x, const struct entry *e);
 /* The reply will report keys of this request as missing, because their node has not answered. That node would
  * not report a change, so the client must not keep the misses. */
 void tracked_unanswered(struct exec *x, const struct command *command, const struct request *rq);
