@@ -22,7 +22,7 @@ enum {
     REST_MS = 20,
     PAUSE_ROUNDS = 6, /* how many rounds a pause should last */
     PAUSE_MAX_MS = 300,
-    PATIENCE_PART = 8, /* a script that can start again stops its node for this part of the usual time */
+    GIVE_WAY_PART = 8, /* a script that can start again stops its node for this part of the usual time */
 };
 
 struct cluster_scan {
@@ -230,12 +230,12 @@ static enum cluster_scan_result run_at_once(struct exec *x, struct gather *g)
         if (end == ROUND_NEXT)
             progress_ms = clock_ticks_ms();
         lost_ms = clock_ticks_ms() - progress_ms - PAUSE_ROUNDS * c->round_ms;
-        if (c->tries > TRIES_WITHOUT_PAUSE && lost_ms > max_ms / PATIENCE_PART && gives_way(x, lost_ms))
+        if (c->tries > TRIES_WITHOUT_PAUSE && lost_ms > max_ms / GIVE_WAY_PART && gives_way(x, lost_ms))
             return CLUSTER_SCAN_STOPS;
         if (c->tries > TRIES_WITHOUT_PAUSE && lost_ms > max_ms)
             return fail(x, unserved);
         if (end == ROUND_MOVING)
-            await_own_moves(x->worker, x->restarts ? max_ms / PATIENCE_PART : max_ms);
+            await_own_moves(x->worker, x->restarts ? max_ms / GIVE_WAY_PART : max_ms);
         if (c->tries > TRIES_WITHOUT_PAUSE)
             nanosleep(&rest, NULL);
     }
