@@ -22,14 +22,13 @@ struct dense {
 };
 
 /* Returns true if a collection with so many members and such a long body should be dense. Beside long
- * entries, an index costs little. redis itself has an index from 512 members on, so its users may expect
- * faster changes then. */
+ * entries, an index costs little. */
 static inline bool dense_suits(uint8_t kind, size_t count, size_t body)
 {
-    enum { LONG_ENTRY = 96, MANY = 512 };
+    enum { LONG_ENTRY = 96 };
 
     return count <= (kind == COLLECTION_SORTED ? DENSE_SORTED_MAX : DENSE_COUNT_MAX) &&
-           body <= PACKED_MAX + LONG_ENTRY * count && body <= DENSE_BODY_MAX / (count > MANY ? 2 : 1);
+           body <= PACKED_MAX + LONG_ENTRY * count && body <= DENSE_BODY_MAX;
 }
 
 static inline struct dense dense_head(const uint8_t *image)

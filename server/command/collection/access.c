@@ -655,7 +655,7 @@ static size_t could_be(struct writing *w)
         return collection_could_be(w->image, w->len);
     if (count < w->had)
         hashed_gather(w->image, w->had - count);
-    if (w->len < w->had_len + w->had_len / 2 || w->len > SOON_GATHERED)
+    if (w->len < w->had_len + w->had_len / 10 * 3 || w->len > SOON_GATHERED)
         return hashed_could_be(w->image);
     /* The request has made room for the worst case (writing_reserve()), which is often twice too much. */
     shorter = rounded_up(w, hashed_gather_all(w->image));

@@ -259,7 +259,7 @@ static void compare_draft(void)
         struct slice member = slice_in(&r->member), value = slice_in(&r->value);
 
         if (dense_draft_add(&draft, member, value, r->moment) == COLLECTION_FULL) {
-            assert_true(mix.long_texts != 0 || count > DENSE_COUNT_MAX / 2);
+            assert_true(mix.long_texts != 0);
             return;
         }
         assert_int_equal(dense_draft_add(&draft, member, value, r->moment), COLLECTION_KNOWN);
