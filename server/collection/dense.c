@@ -140,32 +140,51 @@ void dense_at(const uint8_t *image, uint32_t index, struct slice *member, struct
     CHECK(dense_walk_next(&walk, member, value));
 }
 
+enum { FEW = 8 }; /* so many members are compared one by one */
+
+static bool lies_before(const struct dense_view *v, struct dense_place place,
+                        const struct sorted_place *wanted)
+{
+    double score = dense_number_at(v, place.index);
+    struct slice rest;
+
+    if (wanted->by == SORTED_BY_BOTH && score != wanted->score)
+        return score < wanted->score;
+    return sorted_is_before(dense_cut(v, place, &rest), (struct slice){(uint8_t *)&score, sizeof score},
+                            wanted);
+}
+
+static uint32_t scores_below(const struct dense_view *v, double score)
+{
+    uint32_t first = 0, left = v->count, below = 0;
+
+    for (; left > FEW; left -= left / 2)
+        first += dense_number_at(v, first + left / 2 - 1) < score ? left / 2 : 0;
+    for (uint32_t i = first; i < first + left; i++)
+        below += dense_number_at(v, i) < score;
+    return first + below;
+}
+
 /* Returns the first member of a sorted set that is not before `wanted`. */
 static struct dense_place place_in_order(const struct dense_view *v, const struct sorted_place *wanted)
 {
-    enum { FEW = 8 }; /* so many scores are compared at the same time, without waiting for each other */
-    struct dense_place place = {0, 0};
-    struct slice rest;
+    bool has_score = wanted->by == SORTED_BY_BOTH || wanted->by == SORTED_BY_SCORE;
+    uint32_t first = has_score ? scores_below(v, wanted->score) : 0, left = v->count - first;
+    struct dense_place place = {first, dense_sizes_between(v, 0, first)};
 
-    if (wanted->by == SORTED_BY_BOTH || wanted->by == SORTED_BY_SCORE) {
-        uint32_t first = 0, left = v->count;
+    /* Many members may have the same score. Without a score, they are in order only if all have the same. */
+    if (left > FEW &&
+        dense_number_at(v, first) == dense_number_at(v, has_score ? first + FEW : v->count - 1)) {
+        for (; left > FEW; left -= left / 2) {
+            uint32_t middle = place.index + left / 2;
+            struct dense_place probe = {middle, place.at + dense_sizes_between(v, place.index, middle)};
 
-        for (; left > FEW; left -= left / 2)
-            first += dense_number_at(v, first + left / 2 - 1) < wanted->score ? left / 2 : 0;
-        place.index = first;
-        for (uint32_t i = first; i < first + left; i++)
-            place.index += dense_number_at(v, i) < wanted->score;
-        place.at = dense_sizes_between(v, 0, place.index);
+            if (lies_before(v, probe, wanted))
+                place = probe;
+        }
     }
-    for (; place.index < v->count; place.at += dense_size_at(v, place.index++)) {
-        double score = dense_number_at(v, place.index);
-
-        if (wanted->by == SORTED_BY_BOTH && score > wanted->score)
-            break;
-        if (!sorted_is_before(dense_cut(v, place, &rest), (struct slice){(uint8_t *)&score, sizeof score},
-                              wanted))
-            break;
-    }
+    while (place.index < v->count && lies_before(v, place, wanted))
+        place.at += dense_size_at(v, place.index++);
     return place;
 }
 

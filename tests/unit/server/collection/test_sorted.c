@@ -157,6 +157,9 @@ static void compare_places(const struct subject *s, uint32_t rank)
         first--;
     while (behind < count && sorted[behind]->score == place.score)
         behind++;
+    place.by = SORTED_BY_MEMBER;
+    if (behind - first == count)
+        assert_int_equal(sorted_before(s->image, &place), rank);
     place.by = SORTED_BY_SCORE;
     assert_int_equal(sorted_before(s->image, &place), first);
     place.behind = true;
@@ -190,7 +193,7 @@ static void sorted_sets_agree_with_a_sorted_array(void **state)
     (void)state;
     for (uint64_t seed = 1; seed <= 16; seed++) {
         struct subject s = {.image = malloc(PACKED_MAX)};
-        uint32_t names = seed % 2 ? NAMES : 60, scores = seed % 3 ? 10000 : 3;
+        uint32_t names = seed % 2 ? NAMES : 60, scores = seed % 3 ? 10000 : seed % 4 ? 3 : 1;
 
         begin(seed);
         dense_make(s.image, COLLECTION_SORTED, 0);
@@ -198,7 +201,7 @@ static void sorted_sets_agree_with_a_sorted_array(void **state)
             for (unsigned step = 0; step < names; step++) {
                 struct entry *e = &entries[roll(names)];
 
-                if (e->there && roll(4) == 0)
+                if (e->there && scores > 1 && roll(4) == 0)
                     set(&s, e, e->score + roll(9) - 4);
                 else if (roll(8) < (phase % 2 ? 2u : 6u))
                     set(&s, e, (double)roll(scores) - 1);
