@@ -22,7 +22,8 @@
  *   ANSWER       1 status, then the reply in the form that the client gets. After PEER_NOT_MINE, one more
  *                byte (PEER_CUT_OFF) says that this may last. With PEER_OK_READS,
  *                a list follows the reply. For each key: 4 length   name. At the end: 4 length of the list
- *   ANSWER to a BUNDLE   1 status, then for each request: 4 length   1 status   the reply
+ *   ANSWER to a BUNDLE   1 status, then for each request: 4 length   1 status   the reply. After PEER_ALONE,
+ *                the byte PEER_BORROWED says that the joint node has the key
  *   HELLO        4 version   16 cluster   20 node id   32 nonce
  *   CHALLENGE    4 version   20 node id   32 nonce   4 key id   32 proof   8 features   16 salt
  *   PROOF        4 key id   32 proof
@@ -139,6 +140,7 @@ enum peer_marks {
 };
 
 enum { PEER_CUT_OFF = 1 /* see ANSWER. Any other value means the same */ };
+enum { PEER_BORROWED = 1 /* see ANSWER to a BUNDLE */ };
 
 enum peer_status {
     PEER_OK,

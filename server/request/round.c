@@ -274,14 +274,21 @@ static bool may_be_followed(const struct forward *f)
     return f->nth == 0 && f->ask->state == ASK_SENT && f->ask->call->link != NULL && f->ask->call->link->met;
 }
 
+/* The joint node would leave such a request out of a bundle. */
+static bool is_guest_of(const struct exec *x, const struct target *t, struct entry *e)
+{
+    return routes_holder(x->worker->routes.routes, entry_slot(e)) != t->node;
+}
+
 /* Sends the current request, or adds it to a bundle. `before` is what round_add_step() has found. Returns
  * false if no further request may be sent. */
-static bool send(struct round *r, struct target *t, const struct entry *e, const struct key *key,
+static bool send(struct round *r, struct target *t, struct entry *e, const struct key *key,
                  const struct kind *kind, const struct near_read *read, const struct forward *before)
 {
     struct exec *x = r->x;
     bool follows = before != NULL && !t->keeps_order, may_go = true;
-    bool bundled = round_fits_bundle(x, t, e) && (!follows || before->ask == t->bundle);
+    bool bundled = round_fits_bundle(x, t, e) && (!follows || before->ask == t->bundle) &&
+                   !(t->keeps_order && is_guest_of(x, t, e));
     struct forward_extras *extras = NULL;
     struct forward *f;
 
@@ -423,7 +430,7 @@ static bool may_release_lock(const struct round *r, const struct command *c, uin
 static enum take_result take_one_key(struct round *r, struct entry *e, const struct key *key,
                                      const struct kind *kind)
 {
-    uint16_t node = key_holder(r->x->worker, key, entry_key_slot(e, key));
+    uint16_t node = round_holder(r->x, e, key);
     const struct forward *before = NULL;
 
     r->has_script |= command_is_script(e->command);

@@ -3,6 +3,8 @@
 #define CORRAL_ROUND_INSIDE_H
 
 #include "server/nodes/remote/ask/forward.h"
+#include "server/nodes/remote/ask/key_places.h"
+#include "server/nodes/remote/link/link.h"
 #include "server/request/round.h"
 
 enum {
@@ -82,6 +84,17 @@ static inline struct forward *round_place(const struct round *r, unsigned place)
 bool round_has_entry(struct exec *x, const struct entry *e);
 /* Returns true if the request is complete and permitted. It leaves before it has passed check_user. */
 bool round_may_take(const struct exec *x, const struct entry *e);
+/* Like key_holder(), but may guess that the joint node has a queue (ask/borrowed_queues.h). */
+static inline uint16_t round_holder(struct exec *x, struct entry *e, const struct key *key)
+{
+    struct worker *w = x->worker;
+    uint16_t node = key_holder(w, key, entry_key_slot(e, key)), joint = w->routes.routes->holders[0];
+
+    return borrowed_queues_have(&w->links->borrowed_queues, key->hash, x->steady) && node < ROUTE_HERE &&
+                   joint < ROUTE_HERE
+               ? joint
+               : node;
+}
 /* Adds a step to the current request. *before becomes the place of the previous request for the key, unless
  * that has its reply or is left for its turn. Returns false if the round has to end before the request. */
 bool round_add_step(struct round *r, const struct command *c, uint32_t flags, uint64_t hash, uint16_t node,

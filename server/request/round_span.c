@@ -40,7 +40,7 @@ static bool find_piece(struct exec *x, struct entry *e, struct piece *p)
     if (!round_has_entry(x, e) || !round_may_take(x, e))
         return false;
     if (is_of_one_key(x, e, &key, room)) {
-        p->node = key_holder(x->worker, &key, entry_key_slot(e, &key));
+        p->node = round_holder(x, e, &key);
     } else if (e->command->handler == cmd_multi) {
         p->last = round_find_exec(x, e, &p->node);
     } else if (round_has_parts(e)) {

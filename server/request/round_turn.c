@@ -29,8 +29,7 @@ static bool resume_request(struct round *r, struct target *t, struct forward *f,
     struct key key = entry_key(x, e, room);
     bool bundled = f->is_deferred && round_fits_bundle(x, t, e);
 
-    if (key.data == NULL || (e->command->flags & CMD_BLOCKING) ||
-        key_holder(x->worker, &key, entry_key_slot(e, &key)) != t->node ||
+    if (key.data == NULL || (e->command->flags & CMD_BLOCKING) || round_holder(x, e, &key) != t->node ||
         (e->command->pushes && round_overtakes_write(r, t, bundled)))
         return false;
     if (f->is_deferred && f->extras == NULL)
@@ -128,6 +127,28 @@ static bool is_left_out(const struct queue *q)
     return false;
 }
 
+/* Returns true if the home has left out the first request, because the joint node has its queue. */
+static bool finds_queue_borrowed(struct exec *x, struct entry *e)
+{
+    const struct forward *f = queue_first(x->session);
+    struct slice why = {0};
+
+    if (f->nth == 0 || !f->row->pushes || e->key.data == NULL ||
+        queue_reply(x->session, &why) != CALL_ALONE || why.len == 0)
+        return false;
+    borrowed_queues_note(&x->worker->links->borrowed_queues, e->key.hash, x->steady);
+    return round_holder(x, e, &e->key) != f->ask->node;
+}
+
+static bool is_all_left_out(const struct queue *q)
+{
+    unsigned i = q->at;
+
+    while (i < q->len && has_ended_with(&q->of[i], CALL_ALONE))
+        i++;
+    return i == q->len;
+}
+
 /* Each request tries this once. The last one of the queue does not, so that it can begin the next round. */
 static void resume(struct exec *x, struct entry *e)
 {
@@ -215,6 +236,10 @@ bool round_continue(struct exec *x, struct entry *e)
         return false; /* the request was left for its turn */
     if (f->kind == FORWARD_REQUEST && f->nth != 0 && queue_is_plain(x, SERVER_MONITORED) && queue_give(x))
         return true;
+    if (finds_queue_borrowed(x, e) && is_all_left_out(s->queue)) {
+        queue_leave(s); /* the next round goes to the joint node */
+        return false;
+    }
     if (queue_awaited(s->queue)->ask->state != ASK_SENT)
         resume(x, e);
     if (f->kind == FORWARD_REQUEST) {

@@ -1,6 +1,7 @@
 /* bundles.c - executes several requests that another node has sent in one frame; request/round.h. */
 #include "server/core/state.h"
 #include "server/nodes/inbound/inbound_inside.h"
+#include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/gather/several_nodes.h"
 #include "server/request/stages.h"
 
@@ -19,6 +20,15 @@ static bool run(struct worker *w, const struct inbound *inbound, unsigned i, uns
     x->first_key = e->key;
     session_doing(x->session, c->name);
     return stages_run_at_once(x, e, modes);
+}
+
+static bool pushes_to_borrowed_key(struct worker *w, struct entry *e)
+{
+    const struct routes *r = w->routes.routes;
+
+    return e->command != NULL && e->command->pushes && e->key.data != NULL && r != NULL &&
+           routes_holder(r, entry_slot(e)) == ROUTE_HERE &&
+           key_holder(w, &e->key, entry_slot(e)) < ROUTE_HERE;
 }
 
 void inbound_run_bundle(struct worker *w, struct inbound *inbound, unsigned first)
@@ -53,7 +63,8 @@ void inbound_run_bundle(struct worker *w, struct inbound *inbound, unsigned firs
         w->growth.stops_answer = false;
         if (*status != PEER_OK) {
             out_cut(out, at + PEER_RESULT_HEAD, pins);
-            len = 0;
+            len = *status == PEER_ALONE && pushes_to_borrowed_key(w, &w->batch->entries[i]);
+            out_append(out, &(uint8_t){PEER_BORROWED}, len);
         }
         if (!out->failed)
             peer_put_result(out->data + at, *status, len);

@@ -160,7 +160,7 @@ bool queue_validate(struct exec *x);
 struct forward *queue_find(struct exec *x, const struct entry *e);
 /* Returns how a request that is not under way has ended. It need not be the first one. */
 enum call_end queue_end_of(const struct forward *f);
-/* The same for the first request. With CALL_ANSWERED, also returns the reply. */
+/* The same for the first request. Also returns the reply, or what follows the status. */
 enum call_end queue_reply(const struct session *s, struct slice *reply);
 /* Returns true if a later request of the round may have changed a key of the first one. A read that is sent
  * again would see this change, and a write would undo it. But if both are writes whose replies were lost,
