@@ -16,6 +16,7 @@ sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
 from order.checker import check  # noqa: E402
 from order.faults import by_key, needless, relaxed  # noqa: E402
 from order.forms import Maker  # noqa: E402
+from order.history import Outcome  # noqa: E402
 from order.recorder import FORMS, Connection, Recorder  # noqa: E402
 
 CLIENTS, KEYS, DEPTH = 4, 4, 6
@@ -28,6 +29,14 @@ def switch_on(plan):
     """This choice has its own random numbers, so it changes nothing else in the plan."""
     if not plan.has_journal and random.Random("orders: %d" % plan.seed).random() < SHARE:
         plan.clients.append(Orders.NAME)
+
+
+def refused_sets(history):
+    """As in memcached, a `set` that finds no room removes the old value. So one that no client has seen may be a delete."""
+    seen = {(a.key, a.value) for request in history for a in request.accesses if not a.writes}
+    return [request._replace(accesses=(a._replace(value=None),), outcome=Outcome.UNKNOWN)
+            for request in history if request.form == "noreply"
+            for a in request.accesses if a.writes and a.value is not None and (a.key, a.value) not in seen]
 
 
 class Orders(Workload):
@@ -78,6 +87,7 @@ class Orders(Workload):
         self.errors.update(text for _, text in errors)
         if self.plan.is_full:  # without room, a write with noreply gets no error, and a node refuses only its own part
             unsure = {id(request) for request, _ in errors if request.form.startswith("multi") and len(self.hosts) > 1}
+            history += refused_sets(history)
             history = [one for request in history for one in (
                 relaxed([request], always) if request.form == "noreply" else
                 by_key(request) if id(request) in unsure else [request])]
