@@ -87,7 +87,7 @@ void cmd_exists(struct exec *x, struct request *rq)
     struct store_peek found;
     struct key key;
 
-    if (rq->argc > 2) {
+    if (rq->argc > 2 || x->gathered != NULL) {
         read_at_one_moment(x, rq, count_existing);
         return;
     }

@@ -456,6 +456,8 @@ static bool is_in_reach(const struct round *r, const struct entry *e)
 {
     const struct session *s = r->x->session;
 
+    if (r->quiet != NULL)
+        return round_may_repeat(r->x, e) || (e->command->flags & CMD_PASSABLE);
     return s->locking == NULL || queue_place(s, e->end) <= locking_ends(s);
 }
 
@@ -465,7 +467,7 @@ static enum take_result look_through(struct round *r, struct entry *e)
     struct kind kind = {.again = false};
     enum take_result taken = TAKEN;
 
-    for (; taken == TAKEN && round_has_entry(r->x, e) && is_in_reach(r, e) && round_may_take(r->x, e); e++) {
+    for (; taken == TAKEN && round_has_entry(r->x, e) && round_may_take(r->x, e) && is_in_reach(r, e); e++) {
         struct key key = examine(r->x, e, &kind, room);
 
         r->steps_at = r->steps_end = r->steps_len;

@@ -119,6 +119,9 @@ bool round_find_reach(struct round *r, struct entry *e);
  * r->quiet. */
 enum round_reach round_choose_reach(struct round *r, struct entry *e);
 
+/* Returns true for a read of one key whose reply may be dropped, so that a round needs no locks for it. */
+bool round_may_repeat(struct exec *x, const struct entry *e);
+
 /* ---- round_send.c ---- */
 
 /* Returns NULL if the round has too many nodes. */

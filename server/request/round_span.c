@@ -73,7 +73,7 @@ static bool is_worth_locks(struct exec *x, struct entry *e)
     return trips > LOCKED_TRIPS;
 }
 
-static bool is_plain_read(struct exec *x, const struct entry *e)
+bool round_may_repeat(struct exec *x, const struct entry *e)
 {
     const struct command *c = e->command;
 
@@ -87,10 +87,10 @@ static bool only_reads(struct exec *x, struct entry *e)
 {
     struct piece p;
 
-    if (!is_plain_read(x, e))
+    if (!round_may_repeat(x, e))
         return false;
     while (round_has_entry(x, e) && round_may_take(x, e) &&
-           (is_plain_read(x, e) || (e->command->flags & CMD_PASSABLE)))
+           (round_may_repeat(x, e) || (e->command->flags & CMD_PASSABLE)))
         e++;
     return !find_piece(x, e, &p);
 }

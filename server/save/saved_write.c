@@ -19,7 +19,6 @@
 #include "server/base/process/file_beside.h"
 #include "server/base/process/supervisor.h"
 #include "server/collection/portable.h"
-#include "server/collection/portable.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/handover/handover.h"
 #include "server/nodes/handover/watermark.h"

@@ -23,7 +23,7 @@ void read_at_one_moment(struct exec *x, const struct request *rq, moment_reader 
     uint32_t keys = rq->argc - 1;
     struct read_set set;
 
-    if (keys == 1 || !command_has_rivals(x)) {
+    if ((keys == 1 && x->gathered == NULL /* else other nodes have more */) || !command_has_rivals(x)) {
         (void)read(x, rq, NULL);
         return;
     }

@@ -53,11 +53,22 @@ def sees_one_moment(s, read, client, keys, numbers, delays):
         written()
 
 
+def repeats_no_write(s, client, keys):
+    """Locks do not cover these commands, so a span ends before them. Reads without locks have to end there, too."""
+    queue, counter = s.key_of(2, "queue:"), s.key_of(3, "counter:")
+    client("RPUSH", queue, "first", "second", "third")
+    for more, replies in (([["LMPOP", 1, queue, "LEFT"]], [[queue, ["first"]]]),
+                          ([["SINTERCARD", 1, counter], ["SADD", counter, "member"]], [0, 1])):
+        warm_up(in_pipeline, client, keys)
+        assert client.pipeline([["GET", key] for key in keys * 2] + more)[6:] == replies
+
+
 def play(s):
     keys, client, numbers = [s.key_of(k) for k in (2, 3, 1)], s.client(1), itertools.count(1)
     s.store(1, keys, 0)
     for read in in_mget, in_pipeline:
         takes_one_round_trip(s, read, client, keys)
+    repeats_no_write(s, client, keys)
     for read, (route, delays) in itertools.product((in_mget, in_pipeline), SLOW_ROUTES.items()):
         with s.routes([route], latency=0.012):
             sees_one_moment(s, read, client, keys, numbers, delays)

@@ -295,8 +295,9 @@ bool queue_validate(struct exec *x)
         s->park_until = s->park_look = (instant){0};
         return false;
     }
-    for (const struct forward *f = q->of + q->at; verdict == QUIET_HOLDS && f < q->of + q->len; f++) {
-        if (q->at > 0 || (f->nth <= 1 && !has_answered_all(f)))
+    for (const struct forward *f = q->of + q->at; f < q->of + q->len; f++) {
+        CHECK(!f->writes); /* it would be executed twice */
+        if (verdict == QUIET_HOLDS && (q->at > 0 || (f->nth <= 1 && !has_answered_all(f))))
             quiet_read_spoil(q->quiet);
     }
     if (verdict == QUIET_SILENT)
