@@ -225,12 +225,12 @@ static bool answer_transaction(struct exec *x, const struct entry *e, struct for
 bool round_continue(struct exec *x, struct entry *e)
 {
     struct session *s = x->session;
-    struct forward *f = queue_first(s);
     uint64_t ends = queue_place(s, e->end);
+    struct forward *f;
 
     if (s->queue->quiet != NULL && !queue_validate(x))
         return true;
-    if (s->queue == NULL)
+    if ((f = queue_first(s)) == NULL)
         return false;
     if (ends <= f->begins || ends > f->ends)
         return false; /* the request was left for its turn */
