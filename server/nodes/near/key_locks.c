@@ -10,7 +10,11 @@
 #include "server/base/pages.h"
 #include "server/base/table.h"
 
-enum { SWEEP_MS = 10, SUSPICIOUS_MS = 2 * KEY_LOCKS_LOOK_MS /* most locks end much earlier */ };
+enum {
+    SWEEP_MS = 10,
+    SUSPICIOUS_MS = 2 * KEY_LOCKS_LOOK_MS, /* most locks end much earlier */
+    STUCK_MS = 200                         /* see rule 1 */
+};
 
 /* One key of an entry. Those with similar hashes form a list, with the latest one first. */
 struct key_hold {
@@ -23,7 +27,7 @@ struct lock_entry {
     struct lock_id id;
     UT_hash_handle hh;
     enum lock_kind kind;
-    bool is_granted;
+    bool is_granted, is_stuck;
     uint64_t place; /* in the order of arrival */
     uint64_t waiter;
     const void *link;
@@ -38,7 +42,7 @@ struct key_locks {
     _Atomic uint64_t tokens;
     pthread_mutex_t mutex;
     struct lock_entry *entries; /* by id, and in the order of arrival */
-    unsigned scripts;
+    unsigned scripts, stuck_spans;
     uint64_t places;
     instant closed_from, closed_until, swept;
     void (*wake)(void *arg, uint64_t waiter);
@@ -151,7 +155,9 @@ static bool has_turn(struct key_locks *l, const struct lock_entry *e)
         if (e->kind == LOCK_OF_SPAN ? has_key_ahead(l, h) : is_covered(l, h->key))
             return false;
     }
-    return e->kind == LOCK_OF_WAITER || l->scripts == 0 || !has_kind_ahead(l, e, LOCK_OF_SCRIPT);
+    /* No script runs while a span has locks. */
+    return e->kind == LOCK_OF_WAITER || l->scripts == 0 || l->stuck_spans > 0 ||
+           !has_kind_ahead(l, e, LOCK_OF_SCRIPT);
 }
 
 bool key_locks_cover(struct key_locks *l, struct locked_key key)
@@ -227,6 +233,7 @@ static void remove_entry(struct key_locks *l, struct lock_entry *e)
 
     HASH_DEL(l->entries, e);
     l->scripts -= e->kind == LOCK_OF_SCRIPT;
+    l->stuck_spans -= e->is_stuck;
     if (is_granted_span(e))
         CHECK(l->filter.granted-- > 0);
     for (struct key_hold *h = e->holds; h < e->holds + e->holds_len; h++) {
@@ -364,6 +371,10 @@ unsigned key_locks_sweep(struct key_locks *l, instant now, bool (*has_failed)(vo
             has_failed != NULL && e->is_granted && since(now, e->granted_at).ms >= SUSPICIOUS_MS;
 
         next = e->hh.next;
+        if (is_granted_span(e) && !e->is_stuck && since(now, e->granted_at).ms >= STUCK_MS) {
+            e->is_stuck = true;
+            l->stuck_spans++;
+        }
         if ((e->kind == LOCK_OF_SCRIPT && e->is_granted) ||
             (is_before(now, e->until) && !(is_suspicious && has_node(e, has_failed, arg))))
             continue;

@@ -7,7 +7,8 @@
  *   LOCK_OF_WAITER   an ordinary request that waits for a span. It only keeps later spans from overtaking it
  *
  * Rules:
- * (1) Spans and scripts get their locks in the order in which they began to wait, so none starves.
+ * (1) Spans and scripts get their locks in the order in which they began to wait, so none starves. But while
+ * a span is stuck, for example because its write waits for a frozen standby, scripts hold up no other spans.
  * (2) An ordinary request takes no time, so it only waits for locks that were granted, and needs no entry
  *     otherwise.
  * (3) An entry expires, unless it belongs to a running script. Only key_locks_sweep() notices this.

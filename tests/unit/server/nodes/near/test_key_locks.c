@@ -110,6 +110,20 @@ static unsigned sweep(int64_t ms, uint64_t failed)
     return key_locks_sweep(locks, after(start, (span){ms}), has_failed, &failed);
 }
 
+static void spans_overtake_a_script_behind_a_stuck_span(void **state)
+{
+    (void)state;
+    assert_int_equal(take(1, LOCK_OF_SPAN, KEY, true), LOCK_GRANTED);
+    assert_int_equal(take(2, LOCK_OF_SCRIPT, 0, false), LOCK_BUSY);
+    assert_int_equal(sweep(100, NODE + 1), 0);
+    assert_int_equal(take(3, LOCK_OF_SPAN, OTHER_KEY, false), LOCK_BUSY);
+    assert_int_equal(sweep(200, NODE + 1), 0);
+    assert_int_equal(take(3, LOCK_OF_SPAN, OTHER_KEY, false), LOCK_GRANTED);
+    assert_int_equal(release(1), 0);
+    assert_int_equal(take(4, LOCK_OF_SPAN, KEY, false), LOCK_BUSY);
+    assert_int_equal(release(3), 1 << 2);
+}
+
 static void locks_end_with_their_lease_their_link_or_a_node(void **state)
 {
     (void)state;
@@ -149,6 +163,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(readers_share_a_key_but_overtake_no_writer, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_waiting_request_goes_before_later_spans, set_up, tear_down),
         cmocka_unit_test_setup_teardown(scripts_and_spans_take_turns, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(spans_overtake_a_script_behind_a_stuck_span, set_up, tear_down),
         cmocka_unit_test_setup_teardown(locks_end_with_their_lease_their_link_or_a_node, set_up, tear_down),
         cmocka_unit_test_setup_teardown(only_a_node_of_the_span_may_take_its_key, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_closed_table_refuses_spans, set_up, tear_down),
