@@ -40,6 +40,7 @@ struct gather *gather_new(struct exec *x, uint32_t keys, uint32_t words)
     g->outage_deadline = ask_deadline(x);
     g->limit = x->out->limit;
     g->keys = keys;
+    g->has_keys = keys > 0;
     for (uint32_t i = 0; i < keys; i++)
         g->from[i] = FROM_OPEN;
     x->session->gather = g;
@@ -166,7 +167,7 @@ static bool is_in_a_hurry(struct session *s)
         return session_waits_no_more(s);
     if (g->hurry_at.ms == 0)
         g->hurry_at = after(w->steady, (span){STOP_MAX_WAIT_MS});
-    return g->keys > 0 && !is_before(w->steady, g->hurry_at);
+    return g->has_keys && !is_before(w->steady, g->hurry_at);
 }
 
 /* Returns true if the node has said before that it has no leases. It is not busy then, even if it is late. */

@@ -48,6 +48,7 @@ struct gather {
     /* the handler has already run for the keys on this node, perhaps without success */
     bool here_begun;
     bool once;               /* no part may be executed twice */
+    bool has_keys;           /* otherwise, it concerns all nodes, like SCAN */
     bool is_split;           /* for split_transaction.c: this gather belongs to a transaction, ... */
     bool is_cut_up;          /* ... and several nodes, including this one, answer its current request */
     _Atomic uint64_t *ended; /* a count that gather_end() raises, or NULL */

@@ -168,16 +168,19 @@ bool split_is_here(struct exec *x)
 struct gather *split_new(struct exec *x)
 {
     uint32_t places = 0, max_words = 0;
+    bool has_keys = false;
     struct gather *g;
 
     for (const struct queued *q = x->session->transaction->first; q != NULL; q = q->next) {
         places += places_of(q->command, &q->request);
+        has_keys |= keys_count(command_keys(q->command, &q->request)) > 0;
         if (q->request.argc > max_words)
             max_words = q->request.argc;
     }
     if ((g = gather_new(x, places, max_words)) == NULL)
         return NULL;
     g->is_split = true;
+    g->has_keys = has_keys;
     counter_add(x->counters, gather_requests, 1);
     return g;
 }
