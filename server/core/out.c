@@ -101,15 +101,16 @@ static uint8_t *reallocate(const struct out *out, size_t cap)
  * each one is reported. Returns false if the buffer has to fail. */
 static bool grow_metered(struct out *out, size_t need, size_t allocated)
 {
-    size_t cap = MIN(allocated, need + OUT_METER_STEP);
-    size_t more = metered_bytes(out, cap) - metered_bytes(out, out->cap);
     uint8_t *data = out->data;
+    size_t usable = malloc_usable_size(data);
+    size_t cap = MIN(need <= usable ? MIN(usable, allocated) : allocated, need + OUT_METER_STEP);
+    size_t more = metered_bytes(out, cap) - metered_bytes(out, out->cap);
 
     if (!out_meter->take(out_meter->arg, more, out->limit != 0)) {
         out->over = true;
         return false;
     }
-    if (malloc_usable_size(data) < cap && (data = reallocate(out, allocated)) == NULL)
+    if (usable < cap && (data = reallocate(out, allocated)) == NULL)
         return false;
     out->data = data;
     out->cap = cap;

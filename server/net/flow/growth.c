@@ -10,7 +10,8 @@
 enum {
     NEVER_STOPPED_BYTES = 2 << 20,
     LARGE_BYTES = 4 << 20,
-    BEYOND_BYTES = 44 << 20, /* the manual's constant, less the steps that other workers take meanwhile */
+    CONSTANT_BYTES = 48 << 20, /* of docs/MEMORY.md */
+    RESERVE_BYTES = 6 << 20,   /* the part of it for the first megabytes of another worker's request */
 };
 
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
@@ -41,15 +42,20 @@ void growth_init(struct worker *w)
     w->growth.meter = (struct out_meter){.take = on_take, .release = on_release, .arg = w, .also = &w->out};
 }
 
-/* If the process was too large before, for example because maxmemory has just been lowered, that is not the
- * fault of this request. A script that has written may use the whole overdraft to finish. */
+static uint64_t promised_max(const struct server *server)
+{
+    enum { LARGE_NODE = 1 << 30, LARGE_PART = 50 };
+    uint64_t limit = server_memory_limit(&server->options);
+
+    return limit + CONSTANT_BYTES + (limit > LARGE_NODE && server->workers_len > 1 ? limit / LARGE_PART : 0);
+}
+
+/* A script that has written may use the whole overdraft to finish. */
 static uint64_t resident_max(const struct worker *w)
 {
-    enum { LARGE_NODE = 1 << 30, LARGE_PART = 50, OVERDRAFT_MIN = 16 << 20 };
-    uint64_t limit = server_memory_limit(&w->server->options), most = limit + BEYOND_BYTES;
+    enum { OVERDRAFT_MIN = 16 << 20 };
+    uint64_t most = promised_max(w->server) - RESERVE_BYTES;
 
-    if (limit > LARGE_NODE && w->server->workers_len > 1)
-        most += limit / LARGE_PART;
     if (w->growth.script_has_written)
         most += MAX(store_overdraft_bytes(w->server->store), OVERDRAFT_MIN) - OVERDRAFT_MIN;
     return MAX(most, w->growth.resident_before + LARGE_BYTES);
@@ -64,6 +70,8 @@ static bool fits_process(const struct worker *w, size_t bytes)
     return server_rss() + bytes <= resident_max(w);
 }
 
+/* If the process is too large already, for example because maxmemory has just been lowered, that is not the
+ * fault of this request. Returns 0 otherwise, so that requests cannot raise the limit for each other. */
 static uint64_t resident_beside_clients(struct worker *w)
 {
     struct server *server = w->server;
@@ -74,7 +82,7 @@ static uint64_t resident_beside_clients(struct worker *w)
     if (fits_process(w, NEVER_STOPPED_BYTES))
         return 0;
     resident = server_rss();
-    return resident - MIN(resident, clients);
+    return resident > promised_max(server) ? resident - MIN(resident, clients) : 0;
 }
 
 static bool may_be_stopped(const struct worker *w)

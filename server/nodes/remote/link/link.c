@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "server/base/check.h"
@@ -334,7 +335,7 @@ static size_t next_read_bytes(const struct link *l)
     enum { BEGINNING_BYTES = 4096 };
 
     if (l->big != NULL)
-        return l->big->capacity - l->big_len;
+        return MIN(l->big->capacity - l->big_len, TURN_BYTES);
     return l->big_len != 0 && l->rest_len == 0 ? BEGINNING_BYTES : WORKER_INPUT_BYTES - l->rest_len;
 }
 
