@@ -761,7 +761,7 @@ void worker_run(struct worker *w)
     push_flush(w);
     post_close(w);
     nodes_forget_all(w);
-    w->inbox.tracks_until_ms = 0;
+    w->inbox.tracks_until_ms = w->inbox.awaited_until_ms = w->inbox.listens_until_ms = 0;
     w->server->workers_ended++;
     if (w->index != 0)
         worker_wake(w->server->workers[0]);

@@ -69,6 +69,7 @@ void post_box_clear(struct post_box *box)
     free_list(box->first);
     box->first = box->last = NULL;
     box->bytes = 0;
+    receipts_release(&box->lost_receipts, 0);
 }
 
 void post_close(struct worker *w)
@@ -82,6 +83,7 @@ void post_close(struct worker *w)
     w->inbox.post.is_closed = true;
     pthread_mutex_unlock(&w->inbox.lock);
     free_list(left);
+    receipts_release(&w->inbox.post.lost_receipts, 0);
     post_box_clear(&w->opening);
 }
 
@@ -163,6 +165,8 @@ static bool lose(struct post_box *box, enum worker_msg_kind kind, struct worker_
     else if (me != NULL)
         counter_add(me->exec.counters, push_dropped, recipients);
     box->all_invalid |= is_invalidation(kind);
+    if (is_invalidation(kind) && msg != NULL && !box->is_closed)
+        receipts_hold(&box->lost_receipts, msg->receipt, 0, (instant){0});
     return is_for_subscribers(kind) && lose_subscribers(box, msg);
 }
 

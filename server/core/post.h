@@ -104,6 +104,7 @@ struct post_box {
     bool all_lost;  /* not even a WORKER_MSG_LOST has fitted: disconnect all subscribers */
     /* A message did not fit: tell all clients that use tracking that everything is invalid. */
     bool all_invalid;
+    struct held_receipt *lost_receipts; /* of such messages */
     _Atomic bool some; /* true if the inbox is not empty; can be read without the lock */
 };
 void post_box_clear(struct post_box *box);

@@ -361,6 +361,9 @@ struct worker_inbox {
     _Atomic bool holds; /* some replies of this worker wait for changes to be committed; net/withheld.h */
     /* When the first tracking lease of this worker's links ends, or 0; push/tracking_peers.h */
     _Atomic int64_t tracks_until_ms;
+    /* When the first writer at another node may stop waiting for an invalidation that this worker has not
+     * confirmed, or has yet to get; and when the first redirect lease of its links ends. 0: never */
+    _Atomic int64_t awaited_until_ms, listens_until_ms;
 };
 
 struct worker {

@@ -110,6 +110,11 @@ static uint64_t end_of(const struct peer *p)
     return p->position + out_pending(&p->backlog);
 }
 
+static bool has_unsent(const struct peer *p)
+{
+    return p->is_member && (out_pending(&p->backlog) > 0 || p->gap.ms != 0);
+}
+
 /* Removes the records up to this position. */
 static void advance(struct peer_streams *s, struct peer *p, uint64_t position)
 {
@@ -283,6 +288,13 @@ void peer_streams_add_event(struct server *server, uint64_t mark, struct slice c
         s->last_published = clock_steady();
 }
 
+/* An open gap is the next record. */
+static void await_all_so_far(struct peer *p, struct receipt *receipt)
+{
+    if (!p->is_given_up && has_unsent(p))
+        receipts_hold(&p->held, receipt, end_of(p) + (p->gap.ms != 0), (instant){0});
+}
+
 bool peer_streams_add_redirect(struct server *server, uint64_t mark, enum stream_kind kind,
                                const struct blob *body, post_address about, post_address to)
 {
@@ -300,7 +312,8 @@ bool peer_streams_add_redirect(struct server *server, uint64_t mark, enum stream
         return false;
     number_put(number_put(name, about, 8), to, 8);
     p->has_listeners |= kind == STREAM_REDIRECTED;
-    (void)add(server, p, r, true, clock_steady());
+    if (!add(server, p, r, true, clock_steady()))
+        await_all_so_far(p, receipts_current(post_me()));
     return true;
 }
 
@@ -309,8 +322,8 @@ void peer_streams_await_redirects(struct server *server, struct receipt *receipt
     LOCKED(&server->peer_streams->lock);
 
     for (struct peer *p = server->peer_streams->peers; p != NULL; p = p->next) {
-        if (p->has_listeners && !p->is_given_up && out_pending(&p->backlog) > 0)
-            receipts_hold(&p->held, receipt, end_of(p), (instant){0});
+        if (p->has_listeners)
+            await_all_so_far(p, receipt);
     }
 }
 
@@ -346,12 +359,14 @@ static struct peer *find_peer(const struct peer_streams *s, const struct node_id
     return p;
 }
 
-bool peer_streams_are_late_with_redirects(struct server *server, const struct node_id *peer)
+span peer_streams_patience(struct server *server, const struct node_id *peer, instant now)
 {
     LOCKED(&server->peer_streams->lock);
     const struct peer *p = find_peer(server->peer_streams, peer);
 
-    return p != NULL && p->has_listeners && p->is_behind && (out_pending(&p->backlog) > 0 || p->gap.ms != 0);
+    if (p == NULL || p->is_given_up || (p->is_behind && has_unsent(p)))
+        return (span){0};
+    return p->gives_up.ms != 0 ? since(p->gives_up, now) : (span){RECEIPTS_WAIT_MS};
 }
 
 static void remove_peer(struct peer_streams *s, struct peer *p)
@@ -460,11 +475,6 @@ void peer_streams_assume_end(struct server *server, const struct node_id *id)
 bool peer_streams_are_due(const struct server *server)
 {
     return atomic_load_explicit(&server->peer_streams->are_due, memory_order_relaxed);
-}
-
-static bool has_unsent(const struct peer *p)
-{
-    return p->is_member && (out_pending(&p->backlog) > 0 || p->gap.ms != 0);
 }
 
 bool peer_streams_are_sent(struct server *server)
@@ -585,7 +595,7 @@ void peer_streams_end(struct server *server, const struct stream_call *call, enu
     if (end == STREAM_ANSWERED) {
         advance(s, p, call->end);
         p->is_given_up = false;
-        p->is_behind &= out_pending(&p->backlog) > 0;
+        p->is_behind &= has_unsent(p);
         p->gives_up = (instant){0};
         if (!p->is_member)
             give_up(p, now);

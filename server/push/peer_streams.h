@@ -23,7 +23,7 @@
  * 4. A node that stops as planned sends an *end*. If a peer restarts or stays away without one, it may
  *    have taken late messages with it, so all subscribers are disconnected.
  * 5. A writer's reply waits for a redirected invalidation as in rule 1. A peer that was given up gets no
- *    tracking lease until it has caught up, and a gap makes its listeners (tracking.h) drop all copies.
+ *    redirect lease (tracking_peers.h) until it has caught up, and a gap makes its listeners drop all copies.
  *
  * Any thread may add records, also under the lock of a shard. */
 #ifndef CORRAL_PEER_STREAMS_H
@@ -75,8 +75,8 @@ bool peer_streams_add_redirect(struct server *server, uint64_t mark, enum stream
                                const struct blob *body, post_address about, post_address to);
 /* Pins the receipt until the peers have all such records so far, or are given up. It may be NULL. */
 void peer_streams_await_redirects(struct server *server, struct receipt *receipt);
-/* Returns true if writers may not have waited for such records to this peer. */
-bool peer_streams_are_late_with_redirects(struct server *server, const struct node_id *peer);
+/* Returns for how long from now on writers wait for any such record that this peer lacks. It may be negative. */
+span peer_streams_patience(struct server *server, const struct node_id *peer, instant now);
 /* A client of this node subscribes. Until its reply, other nodes may publish without counting it. */
 void peer_streams_note_subscribe(struct server *server);
 /* Call it when no client can publish any more. */

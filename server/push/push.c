@@ -2,6 +2,8 @@
 
 #include <stdlib.h>
 
+#include <utlist.h>
+
 #include "protocol/resp.h"
 #include "server/base/check.h"
 #include "server/base/log.h"
@@ -507,6 +509,8 @@ static void fetch(struct worker *w)
     if (inbox->last != NULL)
         opening->last = inbox->last;
     opening->all_invalid |= inbox->all_invalid;
+    DL_CONCAT(opening->lost_receipts, inbox->lost_receipts);
+    inbox->lost_receipts = NULL;
     opening->all_lost = inbox->all_lost;
     inbox->first = inbox->last = NULL;
     inbox->bytes = inbox->lost = 0;
@@ -540,6 +544,9 @@ void push_deliver(struct worker *w)
     if (opening->all_invalid) {
         opening->all_invalid = false;
         tell_all_trackers(w, WORKER_MSG_ALL_INVALID);
+        for (const struct held_receipt *h = opening->lost_receipts; h != NULL; h = h->next)
+            peer_streams_await_redirects(w->server, h->receipt);
+        receipts_release(&opening->lost_receipts, 0);
     }
 }
 
@@ -553,7 +560,7 @@ static bool may_have_stale_copies(const struct worker *w, const struct push *pus
     if (!routes_of_several(w->routes.routes) || push->session->redirects ||
         !(push->gets_redirected || t->bcast || t->has_read))
         return false;
-    return !tracking_leases_last(w->server) ||
+    return !tracking_leases_last(w->server) || (push->is_listener && !redirect_leases_last(w->server)) ||
            ((t->bcast || push->gets_redirected) && !tracking_wide_is_confirmed(w->server->tracking));
 }
 

@@ -1,6 +1,7 @@
 #include "server/push/tracking_peers.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include <utlist.h>
 
@@ -139,6 +140,31 @@ void nodes_forget_all(struct worker *w)
         free_peer(w->tracking_peers);
 }
 
+bool redirect_leases_last(const struct server *server)
+{
+    int64_t until_ms = server->workers[0]->inbox.listens_until_ms;
+
+    return until_ms == 0 || clock_steady().ms < until_ms;
+}
+
+/* Returns the length of a redirect lease for this peer. A worker raises its time after the stream has
+ * delivered its invalidations or was given up, so the stream is looked at last. */
+static span redirect_lease(struct server *server, const struct node_id *peer)
+{
+    instant now = clock_steady();
+    int64_t until_ms = now.ms + RECEIPTS_WAIT_MS;
+
+    if (!tracking_leases_last(server) || !tracking_wide_is_confirmed(server->tracking))
+        return (span){0};
+    for (unsigned i = 0; i < server->workers_len; i++) {
+        int64_t awaited_ms = server->workers[i]->inbox.awaited_until_ms;
+
+        if (awaited_ms != 0)
+            until_ms = MIN(until_ms, awaited_ms);
+    }
+    return (span){MAX(MIN(until_ms - now.ms, peer_streams_patience(server, peer, now).ms), 0)};
+}
+
 bool tracking_leases_last(const struct server *server)
 {
     instant now = clock_steady();
@@ -227,10 +253,7 @@ enum peer_status nodes_watch(struct worker *w, const struct node_question *q, st
 {
     int64_t ms = option_live(w->exec.options, cluster_lease_ms);
     struct push *push = listen(w, q->link);
-    uint8_t left[4];
 
-    if (peer_streams_are_late_with_redirects(w->server, q->from))
-        return PEER_OVERLOADED; /* without a lease, its listeners drop their copies */
     if (push == NULL || (push->confirms && renew_lease(w, push->id) == NULL) ||
         (q->body.len > 0 && !set_prefixes(w, push, q->body)))
         return PEER_OVERLOADED;
@@ -241,8 +264,8 @@ enum peer_status nodes_watch(struct worker *w, const struct node_question *q, st
         if (lease > 0 && lease < ms)
             ms = lease;
     }
-    for (unsigned i = 0; i < sizeof left; i++)
-        left[i] = (uint8_t)((uint32_t)ms >> 8 * i);
-    out_append(out, left, sizeof left);
+    out_commit(out, number_put(out_room(out, 4), (uint64_t)ms, 4));
+    if (push->confirms)
+        out_commit(out, number_put(out_room(out, 4), (uint64_t)redirect_lease(w->server, q->from).ms, 4));
     return PEER_OK;
 }

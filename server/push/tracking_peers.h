@@ -10,13 +10,20 @@
  *             the keys as an array in RESP; no keys with INVALID_ALL
  *   WATCH     the prefixes as an array in RESP; empty: no change
  *             reply: 4 the time in ms for which this node reports all changes without being asked again
+ *             4 the redirect lease in ms, if the other node sends CONFIRM
  *   CONFIRM   no body. Its epoch says how many INVALID frames of this link have reached the clients
  *   DELIVERED no body. The empty answer leaves when all receipts that were open are confirmed
  *
  * A writer's reply waits for the CONFIRM, but only while the other node has a *tracking lease*. That lasts
  * for RECEIPTS_WAIT_MS after each WATCH or CONFIRM. The other node counts from the moment at which it sent a
  * WATCH that was answered, so its lease ends first. From then on, its clients drop their copies before they
- * get another reply. Nodes of 0.4.0 send no CONFIRM, and get no lease. */
+ * get another reply. Nodes of 0.4.0 send no CONFIRM, and get no lease.
+ *
+ * An invalidation for a listener (tracking.h) takes two hops: to the reader's node, and from there over a
+ * stream. So listeners also need a *redirect lease* from each node. It ends before any writer stops waiting for
+ * an invalidation that this node may have to pass on: with the node's own tracking leases, with the one under
+ * which an unconfirmed invalidation came or a link was lost, and when the stream would be given up.
+ * tests/system/forms/redirect_model.py searches these rules. */
 #ifndef CORRAL_TRACKING_PEERS_H
 #define CORRAL_TRACKING_PEERS_H
 
@@ -47,5 +54,7 @@ void nodes_close_receipt(struct worker *worker, uint64_t number);
 void nodes_forget_all(struct worker *worker);
 /* Returns true if no other node can have acknowledged a write without this node's CONFIRM. */
 bool tracking_leases_last(const struct server *server);
+/* Returns true if no node can have acknowledged a write before its redirected invalidation has come here. */
+bool redirect_leases_last(const struct server *server);
 
 #endif

@@ -83,7 +83,7 @@ static void check_answer(struct worker *w, const struct sent_call *call, struct 
     case PEER_BUNDLE: check_bundle(call->body, answer); break;
     case PEER_BALLOT: HOLDS(master_ballot_take(answer, &ballot)); break;
     case PEER_LOCK: HOLDS(answer.len % 8 == SHARE_ANSWER_BYTES && answer.data[0] <= SHARE_FAILED); break;
-    case PEER_WATCH: HOLDS(answer.len == 4); break;
+    case PEER_WATCH: HOLDS(answer.len == 4 || answer.len == 8); break;
     case PEER_MOVE: HOLDS(call->body.len < MOVE_HEAD || answer.len >= MOVE_ANSWER_HEAD); break;
     case PEER_LEND:
         HOLDS(lend_read(answer, &loan) && loan.ms <= (uint32_t)w->exec.options->cluster_lease_ms / LEND_PART);

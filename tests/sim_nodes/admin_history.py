@@ -3,8 +3,7 @@
 (1) No two clients get the same id, whatever their nodes, and however often these restart.
 (2) CLIENT LIST and KILL at any node reach a client, unless an upset may have cut its node off.
 (3) After CLIENT PAUSE, no node acknowledges a write until its time is over, even during an upset.
-(4) When a write is acknowledged, its redirected invalidation precedes the next reply of the client that gets it. During an
-    upset, it may come MAX_DELAY later."""
+(4) When a write is acknowledged, its redirected invalidation precedes the next reply of the client that gets it."""
 import collections
 
 from history import OK, Violation
@@ -30,10 +29,9 @@ def check_reach(attempts, upsets):
             if o.outcome == OK and not o.value and not is_upset(upsets, o.begin, o.end)]
 
 
-def check_redirects(writes, upsets):
+def check_redirects(writes):
     """The value of each write says for how long replies have overtaken its invalidation, or is None if none has."""
-    return [Violation(o.key, "a redirected invalidation is missing", [o]) for o in writes
-            if o.value is not None and (o.value > MAX_DELAY or not is_upset(upsets, o.begin, o.end))]
+    return [Violation(o.key, "a redirected invalidation is missing", [o]) for o in writes if o.value is not None]
 
 
 def check_pause(pause):

@@ -134,7 +134,7 @@ class Admins(Callers):
 
     def wrong(self, _):
         return (check_ids(self.ids) + check_reach(self.attempts, self.weather.faulty) +
-                check_redirects(self.redirects, self.weather.faulty) +
+                check_redirects(self.redirects) +
                 [violation for pause in self.pauses for violation in check_pause(pause)])
 
     def summary(self):

@@ -62,10 +62,8 @@ class Admins(Judge):
         self.finds("a command has missed a client of another node", admin_history.check_reach([op("KILL", 1, False)], []))
 
     def test_redirected_invalidations_arrive(self):
-        self.finds(None, admin_history.check_redirects([op(SET, 1, None)], []))
-        self.finds(None, admin_history.check_redirects([op(SET, 1, 0.5)], [(0, 2)]))
-        for delay, upsets in (0, []), (6, [(0, 9)]):
-            self.finds("a redirected invalidation is missing", admin_history.check_redirects([op(SET, 1, delay)], upsets))
+        self.finds(None, admin_history.check_redirects([op(SET, 1, None)]))
+        self.finds("a redirected invalidation is missing", admin_history.check_redirects([op(SET, 1, 0)]))
 
     def test_writes_wait(self):
         def check(write):

@@ -15,3 +15,8 @@ setup() { load helper; }
 @test "the model of reads without locks holds, and finds planted mistakes" {
     python3 -B "$BATS_TEST_DIRNAME/forms/quiet_reads_model.py"
 }
+
+# bats test_tags=extended
+@test "the model of redirected invalidations holds, and finds planted mistakes" {
+    python3 -B "$BATS_TEST_DIRNAME/forms/redirect_model.py"
+}

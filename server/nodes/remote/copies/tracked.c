@@ -19,7 +19,8 @@
 
 enum {
     QUESTIONS = 4, /* number of questions in each cluster-lease-ms, and in each tracking lease */
-    LEASE_MS = RECEIPTS_WAIT_MS - 2 /* clocks are rounded, and drift apart */
+    DRIFT_MS = 2,  /* clocks are rounded, and drift apart */
+    LEASE_MS = RECEIPTS_WAIT_MS - DRIFT_MS
 };
 
 /* ---- requests ---- */
@@ -256,16 +257,38 @@ static bool are_prefixes_known(struct links *links)
     return true;
 }
 
-/* Tells all workers when the first lease of these links ends. */
-static void show_leases(struct links *links)
+/* Ms 0 stands for never. */
+static instant earlier(instant a, instant b)
 {
-    int64_t first_ms = 0;
+    return a.ms == 0 || (b.ms != 0 && is_before(b, a)) ? b : a;
+}
+
+/* Returns until when the other node's writers wait for this one at least. */
+static instant awaited_until(const struct link *l)
+{
+    return l->unconfirmed != NULL ? l->unconfirmed->until : l->lease_until;
+}
+
+/* Tells all workers when the first leases of these links end. */
+static void show_ends(struct links *links)
+{
+    instant tracks = {0}, listens = {0}, awaited = links->tracked.lost_until;
 
     for (const struct link *l = links->by_node; l != NULL; l = l->hh.next) {
-        if (has_lease(l) && (first_ms == 0 || l->lease_until.ms < first_ms))
-            first_ms = l->lease_until.ms;
+        if (!has_lease(l))
+            continue;
+        tracks = earlier(tracks, l->lease_until);
+        listens = earlier(listens, (instant){MAX(l->listens_until.ms, 1)});
+        awaited = earlier(awaited, awaited_until(l));
     }
-    links->worker->inbox.tracks_until_ms = first_ms;
+    links->worker->inbox.tracks_until_ms = tracks.ms;
+    links->worker->inbox.listens_until_ms = listens.ms;
+    links->worker->inbox.awaited_until_ms = awaited.ms;
+}
+
+static void show_leases(struct links *links)
+{
+    show_ends(links);
     if (links->tracked.prefixes != 0)
         tracking_wide_confirm(links->worker->server->tracking,
                               are_prefixes_known(links) ? links->tracked.prefixes : 0);
@@ -299,7 +322,11 @@ static bool is_first_delivered(const struct link *l)
 
 static void confirm_delivered(struct links *links)
 {
-    links->tracked.confirms = false;
+    if (links->tracked.lost != NULL && links->tracked.lost->pins == 1) {
+        receipt_unpin(&links->tracked.lost);
+        links->tracked.lost_until = (instant){0};
+    }
+    links->tracked.confirms = links->tracked.lost != NULL;
     for (struct link *l = links->by_node; l != NULL; l = l->hh.next) {
         bool some = is_first_delivered(l);
 
@@ -309,6 +336,7 @@ static void confirm_delivered(struct links *links)
             send_confirm(l);
         links->tracked.confirms |= l->unconfirmed != NULL;
     }
+    show_ends(links);
 }
 
 void tracked_up(struct link *l)
@@ -412,7 +440,7 @@ bool tracked_heard(struct link *l, struct slice body)
     l->invalid_frames++;
     if (link_takes(l, PEER_CONFIRM)) {
         w->receipts.cause = receipt_new_watched(w);
-        receipts_hold(&l->unconfirmed, w->receipts.cause, l->invalid_frames, (instant){0});
+        receipts_hold(&l->unconfirmed, w->receipts.cause, l->invalid_frames, l->lease_until);
         l->links->tracked.confirms = true;
     }
     for (unsigned i = 0; i < 8; i++)
@@ -436,12 +464,23 @@ bool tracked_heard(struct link *l, struct slice body)
 
 void tracked_lost(struct link *l)
 {
+    struct tracked_state *t = &l->links->tracked;
+    struct worker *w = l->links->worker;
+    struct receipt *cause = w->receipts.cause;
+
     if (!l->tracks)
         return;
     l->tracks = false;
     l->prefixes = 0;
-    counter_add(l->links->worker->exec.counters, tracking_links_lost, 1);
+    counter_add(w->exec.counters, tracking_links_lost, 1);
+    if (t->lost == NULL)
+        t->lost = receipt_new_watched(w);
+    if (t->lost != NULL)
+        t->lost_until = earlier(t->lost_until, awaited_until(l));
+    t->confirms = true;
+    w->receipts.cause = t->lost;
     all_invalid(l->links);
+    w->receipts.cause = cause;
     show_leases(l->links);
 }
 
@@ -452,15 +491,17 @@ void tracked_lost(struct link *l)
 static void on_answer(void *arg, struct call *call, const struct call_answer *answer)
 {
     struct link *l = arg;
-    int64_t ms = 0;
 
     (void)call;
     l->watching = false;
-    if (answer->end != CALL_ANSWERED || answer->bytes.len != 4)
+    if (answer->end != CALL_ANSWERED || answer->bytes.len < 4)
         return;
-    for (unsigned i = 0; i < 4; i++)
-        ms |= (int64_t)answer->bytes.data[i] << 8 * i;
-    l->heard_until = after(l->watched, (span){ms});
+    l->heard_until = after(l->watched, (span){(int64_t)number_get(answer->bytes.data, 4)});
+    if (answer->bytes.len >= 8) {
+        int64_t ms = (int64_t)number_get(answer->bytes.data + 4, 4) - DRIFT_MS;
+
+        l->listens_until.ms = MAX(l->listens_until.ms, l->watched.ms + ms);
+    }
     /* The other node did not report changes before it knew the prefixes. */
     if (l->prefixes != l->prefixes_asked && l->names) {
         l->tracks = true;
@@ -573,4 +614,10 @@ void tracked_turn(struct links *links)
     show_leases(links);
     timers_wake_at(&w->timers, &links->tracked.timer,
                    links->tracked.watch ? links->tracked.look_at : (instant){0});
+}
+
+void tracked_end(struct links *links)
+{
+    timers_cancel(&links->worker->timers, &links->tracked.timer);
+    receipt_unpin(&links->tracked.lost);
 }

@@ -65,6 +65,7 @@ void tracked_down(struct link *link);
 struct receipt *tracked_await_delivery(struct worker *worker, uint16_t member);
 /* Call it in each turn of the worker. */
 void tracked_turn(struct links *links);
+void tracked_end(struct links *links);
 
 /* The state of this module in each worker. */
 struct tracked_state {
@@ -73,7 +74,10 @@ struct tracked_state {
     bool watch;                     /* some links had to be asked at the last check */
     instant look_at;
     struct timer timer; /* wakes the worker then */
-    bool confirms;      /* some links have unconfirmed invalidations */
+    bool confirms;      /* there are unconfirmed invalidations */
+    /* Of the invalidations for lost links, until they have arrived; and when the first of their leases ends. */
+    struct receipt *lost;
+    instant lost_until;
 };
 
 #endif

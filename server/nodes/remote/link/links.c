@@ -154,7 +154,7 @@ void links_free(struct links **links)
         l->tracks = false; /* no client is left that needs invalidations */
         forget(l);
     }
-    timers_cancel(&all->worker->timers, &all->tracked.timer);
+    tracked_end(all);
     timers_cancel(&all->worker->timers, &all->streams.timer);
     calls_end_orphans(all);
     calls_end_unsent(all);
