@@ -187,7 +187,7 @@ static void add_party(struct exec *x, struct locking *l, uint16_t member)
 
     *p = (struct party){.locking = l, .id = r->view->members[member].id, .member = member};
     p->gets_all_keys = is_borrower(l, node_id_mark(&p->id));
-    if (link == NULL || link_is_bad(link) || link_path_is_poor(&link->path, x->steady))
+    if (link == NULL || link_is_bad(link))
         set_back(l, NO_LOCKS);
     else
         p->gets_all_keys |= link->has_guests;

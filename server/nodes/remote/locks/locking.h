@@ -21,8 +21,8 @@
  *    needs a fifth of that time to get its locks, it returns them and begins again. But a single request
  *    keeps its place in the queue in which it waits, and tries the other nodes when it is at the front.
  * 6. If the locks cannot be had, a pipeline goes to one node after the other (request/round.h). A single
- *    request waits for a moving slot or a pause. It goes on without locks if a node has failed, or is of
- *    0.4.0.
+ *    request waits for a moving slot or a pause. It goes on without locks if a node does not answer, or is of
+ *    0.4.0. A path that has only been slow or lossy is no reason.
  * 7. A request that waits for another client's load has no locks, because that client has to store the
  *    value. */
 #ifndef CORRAL_LOCKING_H
