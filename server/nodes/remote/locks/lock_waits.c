@@ -164,7 +164,7 @@ bool lock_waits_pin(struct worker *w, const struct node_question *q, const struc
 
 void lock_waits_done(struct exec *x)
 {
-    if (x->session->parked == PARK_NOT || x->session->waits_for != waits_for_lock)
+    if (x->session->parked != PARK_WAITING || x->session->waits_for != waits_for_lock)
         lock_waits_end(x->worker, x->session);
 }
 
