@@ -16,8 +16,10 @@
  * only seems to have vanished a round trip earlier. CHECK counts the keys, to notice one that has vanished
  *     since READ. No lock prevents this, so later attempts of a large transaction accept it.
  * (3) After a conflict, the transaction locks its keys (locks/locking.h). A share whose lock has lasted is
- * quiet. (4) A node that lacks some keys of its share executes nothing, and says where they are. (5) After
- * too many attempts, the joint node executes the transaction.
+ *     quiet.
+ * (4) A node that lacks some keys of its share executes nothing, and says where they are.
+ * (5) After too many attempts, the joint node executes the transaction.
+ * (6) A span changes its keys one after the other. So READ waits for its locks, and CHECK fails at them.
  *
  * tests/system/forms/snapshot_model.py searches these steps. */
 #ifndef CORRAL_SNAPSHOT_H

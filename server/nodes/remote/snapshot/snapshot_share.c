@@ -133,11 +133,26 @@ static void add_and_count(void *arg, struct slice name)
     out_append(&keys->hashes, &key.hash, sizeof key.hash);
 }
 
+static bool is_some_locked(const struct share_keys *keys)
+{
+    size_t count, i = 0;
+    const uint64_t *hashes = hashes_of(keys, &count);
+
+    while (i < count && !key_locks_cover(keys->x->server->key_locks, (struct locked_key){.hash = hashes[i]}))
+        i++;
+    return i < count;
+}
+
+/* The locks come first, because a span notes its changes before it unlocks. An answer without a stamp is a
+ * conflict. */
 static void check(const struct share_keys *keys)
 {
+    bool is_locked = is_some_locked(keys);
+
     share_await_writers(keys);
     reply_array(keys->x, 0);
-    put_stamp(keys, 0);
+    if (!is_locked)
+        put_stamp(keys, 0);
 }
 
 void share_serve(struct exec *x, const struct share_terms *terms, struct entry *exec,

@@ -5,7 +5,7 @@
  *   1 is_check   8 token   10 zeros, with which a node of 0.4.0 asks for locks that it can do without
  *
  * The answer is an error, a list of the keys that other nodes have (locate.h), or the reply of EXEC followed
- * by a stamp. For a CHECK, that reply is an empty array.
+ * by a stamp. For a CHECK, that reply is an empty array, and the stamp is missing if a span may write a key.
  *
  *   8 process   8 read_ns   8 changed_ns   8 now_ns   4 existing */
 #ifndef CORRAL_SNAPSHOT_SHARE_H
