@@ -3,9 +3,7 @@
 
 Each scene is a crowd of clients that behave like applications. During and after it, the program reads the resident
 memory of the node and its peak from the kernel, and prints a line. It ends with 1 if the peak is above the limit by
-more than 3 % and a constant, or if used_memory differs from the kernel's number by more than that. The constant is
-for the memory that the process needs in any case (its program, its libraries, the tables of the allocator), and for
-what clients can send in the tenth of a second between two measurements."""
+more than the constant of docs/MEMORY.md, or if used_memory differs much from the kernel's number."""
 import socket
 import sys
 from pathlib import Path
@@ -14,7 +12,7 @@ sys.path.insert(1, str(Path(__file__).resolve().parents[2]))
 from lib.resp import encode  # noqa: E402
 
 PORT, PID, LIMIT = int(sys.argv[1]), int(sys.argv[2]), int(sys.argv[3]) << 20
-OWN = 32 << 20
+CONSTANT, TOLERANCE = 48 << 20, 32 << 20
 
 
 def connect():
@@ -170,7 +168,7 @@ def main():
             print(f"  {scene.__name__}: a client was closed, as it may be: {error}")
         now, used, peak = resident("VmRSS"), used_memory(base), resident("VmHWM")
         over = (peak - LIMIT) / 1048576
-        bad = peak > LIMIT * 1.03 + OWN or abs(used - now) > 0.03 * now + OWN
+        bad = peak > LIMIT + CONSTANT or abs(used - now) > 0.03 * now + TOLERANCE
         failed |= bad
         print(f"{scene.__name__:14} resident {now / 1048576:6.1f} MB, at most {peak / 1048576:6.1f}"
               f" ({over:+5.1f} beyond the limit), used_memory {used / 1048576:6.1f}{'  TOO MUCH' if bad else ''}",
