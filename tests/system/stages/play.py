@@ -87,7 +87,7 @@ class Play:
         self.world.listen(self.entry)
         return others
 
-    def run(self, pause=None, at=None):
+    def run(self, pause=None, at=None, should_pass=False):
         """Plays the scene. `pause` is WRITE or ALL, and begins at that node before the last step. Returns true if
         this step waits for the end of the pause."""
         if self.is_stranger:
@@ -102,7 +102,7 @@ class Play:
             link.socket.shutdown(socket.SHUT_WR) # this client cannot quit, because it is not logged in
         early = None
         if pause:
-            early = self.before_the_end(link, at)
+            early = self.before_the_end(link, at, should_pass)
             assert at.control.ask("CLIENT", "UNPAUSE") == "+OK"
         end = link.read_all()
         for one in (link, *others.values()):
@@ -123,13 +123,14 @@ class Play:
             shown = shown.removesuffix(end)
         return self.unname(shown).strip()
 
-    def before_the_end(self, link, at):
+    def before_the_end(self, link, at, should_pass):
         """Returns what arrives until the request is answered, or until it waits and no other node works on it. None
-        means that it was answered completely."""
+        means that it was answered completely. A request that tries again after some milliseconds looks like one that
+        waits, so one that should pass gets all rounds."""
         parked = rounds = 0
         enough = 1 if at is self.world.nodes["S"] and not self.fetches else ROUNDS
         link.socket.setblocking(False)
-        while parked < enough and not link.ended and rounds < ROUNDS_MOST:
+        while (should_pass or parked < enough) and not link.ended and rounds < ROUNDS_MOST:
             parked = parked + 1 if self.world.is_still(at, self.fetches) else 0
             rounds += 1
             try:

@@ -59,7 +59,9 @@ class Scene:
                 continue # this would be the same as without origins
             for holder in ("",) if place in ("alone", "here") else ("", "-there"):
                 play = Play(world, self, place)
-                waited = play.run("ALL" if monitored else "WRITE", world.nodes["1"] if holder else play.entry)
+                should_pass = self.wanted(place, origins, "waits" + holder) in ("free", "reads")
+                waited = play.run("ALL" if monitored else "WRITE", world.nodes["1"] if holder else play.entry,
+                                  should_pass and not monitored)
                 got["answer"].add(play.answer)
                 got.setdefault("waits" + holder, []).append(waited)
 
