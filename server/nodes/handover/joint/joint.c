@@ -44,6 +44,13 @@ void joint_renew(struct worker *w, uint16_t home, const struct clock_sample *now
     (void)joint_ask(q, PRIORITY_REQUEST);
 }
 
+/* A home that has just kept a key back because of its lock may have sent the span's request here. */
+static bool serves_span(const struct worker *w)
+{
+    return (w->serving != NULL && w->serving->session.has_locks) ||
+           (w->exec.asked != NULL && w->exec.asked->header.has_locks);
+}
+
 uint16_t joint_place(struct worker *w, uint8_t db, struct slice name, uint16_t holder)
 {
     struct clock_sample now;
@@ -57,7 +64,7 @@ uint16_t joint_place(struct worker *w, uint8_t db, struct slice name, uint16_t h
     state =
         joint_keys_guest(w->server->joint_keys, db, name, &w->routes.routes->view->members[holder].id, &now);
     /* The home does not send a locked key until the request with the lock has been there. */
-    if (state == GUEST_NOT || (state == GUEST_COMES && w->serving != NULL && w->serving->session.has_locks))
+    if (state == GUEST_NOT || (state == GUEST_COMES && serves_span(w)))
         return holder;
     if (state != GUEST_COMES)
         joint_renew(w, holder, &now);
