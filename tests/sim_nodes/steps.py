@@ -208,9 +208,12 @@ class Weather:
                 while self.nodes.lack_majority():
                     sleep(1)
 
+    def first_seeds(self):
+        return self.nodes.seeds if len(self.nodes.seeds) == 3 else [1]
+
     def needs_votes_of(self, some):
         """Without state files, the first nodes vote for ever."""
-        voters = set(self.nodes.seeds if len(self.nodes.seeds) == 3 else [1])
+        voters = set(self.first_seeds())
         return not self.plan.state_files and 2 * len(voters & set(self.nodes.serving()) - set(some)) < len(voters)
 
     def wait(self, complaint, condition):
@@ -307,10 +310,12 @@ def restart(w):
 
 @step(PLANNED)
 def restart_all(w):
+    """Without state files, a cluster begins only with all its first seeds (cluster/OPERATING.md)."""
     before = w.nodes.serving()
+    after = before + [k for k in w.first_seeds() if k not in before and not w.plan.state_files]
     with w.during(w.faulty, *[w.outages] * w.plan.save_files):
         w.stop(before)
-        for k in w.random.sample(before, len(before)):
+        for k in w.random.sample(after, len(after)):
             sleep(w.random.uniform(0, 0.3))
             w.start(k)
 
