@@ -22,7 +22,6 @@ enum {
     SHARE = 8,          /* all streams together use at most one eighth of maxmemory, plus a record each */
     CONGESTED_PART = 4, /* from this part of the limit on, publishers are slowed down */
     NEW_PEER_MS = 1000,
-    ABSENCE_MS = 3000, /* a peer that has left the view may return within this time without harm */
     CLOCK_KEPT_MS = 5000,
 };
 
@@ -42,6 +41,7 @@ struct peer {
     uint64_t call; /* the number of the open message, or 0 */
     instant gives_up, retry_at;
     bool is_given_up;
+    uint64_t awaited_from; /* no reply waits for the records before this position */
     bool is_behind; /* it was given up, and has not caught up. So the counts of its subscribers may be old */
     bool has_listeners; /* it has got redirected invalidations */
 
@@ -186,6 +186,19 @@ static void give_up(struct peer *p, instant now)
     receipts_release(&p->held, UINT64_MAX);
 }
 
+/* An open gap is the next record. */
+static uint64_t end_with_gap(const struct peer *p)
+{
+    return end_of(p) + (p->gap.ms != 0);
+}
+
+static void await_again(struct peer *p)
+{
+    if (p->is_given_up)
+        p->awaited_from = end_with_gap(p);
+    p->is_given_up = false;
+}
+
 /* ---- adding ---- */
 
 /* Returns true if the stream has more than this part of its limit. */
@@ -288,11 +301,10 @@ void peer_streams_add_event(struct server *server, uint64_t mark, struct slice c
         s->last_published = clock_steady();
 }
 
-/* An open gap is the next record. */
 static void await_all_so_far(struct peer *p, struct receipt *receipt)
 {
     if (!p->is_given_up && has_unsent(p))
-        receipts_hold(&p->held, receipt, end_of(p) + (p->gap.ms != 0), (instant){0});
+        receipts_hold(&p->held, receipt, end_with_gap(p), (instant){0});
 }
 
 bool peer_streams_add_redirect(struct server *server, uint64_t mark, enum stream_kind kind,
@@ -341,7 +353,10 @@ void peer_streams_add_end(struct server *server)
 
     s->is_ending = true;
     for (struct peer *p = s->peers; p != NULL; p = p->next) {
-        p->is_given_up = !p->is_member; /* a last chance */
+        if (p->is_member)
+            await_again(p); /* a last chance */
+        else
+            p->is_given_up = true;
         if (put_gap(s, p))
             (void)put_record(s, p, &(struct stream_record){.kind = STREAM_END});
     }
@@ -364,7 +379,7 @@ span peer_streams_patience(struct server *server, const struct node_id *peer, in
     LOCKED(&server->peer_streams->lock);
     const struct peer *p = find_peer(server->peer_streams, peer);
 
-    if (p == NULL || p->is_given_up || (p->is_behind && has_unsent(p)))
+    if (p == NULL || p->is_given_up || p->position < p->awaited_from)
         return (span){0};
     return p->gives_up.ms != 0 ? since(p->gives_up, now) : (span){RECEIPTS_WAIT_MS};
 }
@@ -406,7 +421,7 @@ static void set_absent(const struct server *server, struct peer *p, instant now)
     int64_t stop_ms = p->is_leaving ? (int64_t)option_live(&server->options, shutdown_timeout) * 1000 : 0;
 
     p->is_member = false;
-    p->forget_at = after(now, (span){ABSENCE_MS + stop_ms});
+    p->forget_at = after(now, (span){STREAM_ABSENCE_MS + stop_ms});
     if (p->gives_up.ms == 0) /* otherwise, a message has told the peer that replies wait until then */
         give_up(p, now);
 }
@@ -448,9 +463,10 @@ void peer_streams_follow(struct server *server, const struct view *view, uint16_
         if (i == self || !view_lives(view, i) ||
             (p = meet(server, &view->members[i].id, routes_boots(&view->members[i]), now)) == NULL)
             continue;
-        if (!p->is_member)
+        if (!p->is_member) {
             p->member_since = now;
-        p->is_given_up &= p->is_member;
+            await_again(p);
+        }
         p->is_member = p->was_member = true;
         p->is_leaving = view->members[i].state == VIEW_LEAVING;
     }
@@ -594,8 +610,8 @@ void peer_streams_end(struct server *server, const struct stream_call *call, enu
     s->are_due = true;
     if (end == STREAM_ANSWERED) {
         advance(s, p, call->end);
-        p->is_given_up = false;
-        p->is_behind &= has_unsent(p);
+        await_again(p);
+        p->is_behind &= out_pending(&p->backlog) > 0;
         p->gives_up = (instant){0};
         if (!p->is_member)
             give_up(p, now);

@@ -54,7 +54,10 @@ struct stream_record {
     bool is_uncounted; /* the sender knew of no subscriber, so it has not waited */
 };
 
-enum { STREAM_MESSAGE_HEAD = 6 * 8 };
+enum {
+    STREAM_MESSAGE_HEAD = 6 * 8,
+    STREAM_ABSENCE_MS = 3000 /* a peer that has left the view may return within this time without harm */
+};
 
 struct peer_streams;
 

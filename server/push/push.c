@@ -354,6 +354,15 @@ static void flush_listeners(struct worker *w)
     }
 }
 
+/* A node that was declared dead may still answer readers, but no lease covers their invalidations. */
+static void close_listeners_after_failure(struct worker *w)
+{
+    for (struct push *push = w->pushes; push != NULL; push = push->hh.next) {
+        if (push->is_listener && redirects_may_have_dead_source(w->server))
+            conn_close_later(conn_of(push->session));
+    }
+}
+
 /* ---- messages from other workers ---- */
 
 /* Returns true if this session must get a message that all keys are invalid. For WORKER_MSG_ALL_ELSEWHERE,
@@ -478,6 +487,7 @@ static bool open_worker_msg(struct worker *w, const struct worker_msg *msg)
     case WORKER_MSG_BARRIER: peer_streams_await_redirects(w->server, msg->receipt); return true;
     case WORKER_MSG_GAP:
         flush_listeners(w);
+        close_listeners_after_failure(w);
         /* fall through */
     case WORKER_MSG_EVENT_GAP: close_subscribers(w, msg->kind, msg->posted); return true;
     case WORKER_MSG_LOST:
@@ -518,6 +528,19 @@ static void fetch(struct worker *w)
     atomic_store_explicit(&inbox->some, false, memory_order_relaxed);
 }
 
+/* Their writers wait for the message that all keys are invalid. */
+static void replace_lost_invalidations(struct worker *w, struct post_box *box)
+{
+    box->all_invalid = false;
+    if (box->lost_receipts != NULL && (w->receipts.cause = receipt_new_watched(w)) != NULL) {
+        w->receipts.cause->causes = box->lost_receipts;
+        box->lost_receipts = NULL;
+    }
+    tell_all_trackers(w, WORKER_MSG_ALL_INVALID);
+    receipt_unpin(&w->receipts.cause);
+    receipts_release(&box->lost_receipts, 0);
+}
+
 void push_deliver(struct worker *w)
 {
     struct post_box *opening = &w->opening;
@@ -541,13 +564,8 @@ void push_deliver(struct worker *w)
             opening->last = NULL;
         worker_msg_free(msg);
     }
-    if (opening->all_invalid) {
-        opening->all_invalid = false;
-        tell_all_trackers(w, WORKER_MSG_ALL_INVALID);
-        for (const struct held_receipt *h = opening->lost_receipts; h != NULL; h = h->next)
-            peer_streams_await_redirects(w->server, h->receipt);
-        receipts_release(&opening->lost_receipts, 0);
-    }
+    if (opening->all_invalid)
+        replace_lost_invalidations(w, opening);
 }
 
 /* ---- messages and replies of one connection ---- */

@@ -11,6 +11,7 @@
 #include "server/core/serving.h"
 #include "server/core/state.h"
 #include "server/net/conn.h"
+#include "server/nodes/control/control.h"
 #include "server/push/peer_streams.h"
 #include "server/push/push.h"
 #include "server/push/tracking.h"
@@ -140,11 +141,18 @@ void nodes_forget_all(struct worker *w)
         free_peer(w->tracking_peers);
 }
 
+bool redirects_may_have_dead_source(const struct server *server)
+{
+    enum { TO_NOTICE_MS = 1000 };
+
+    return control_saw_failure(server->control, STREAM_ABSENCE_MS + TO_NOTICE_MS);
+}
+
 bool redirect_leases_last(const struct server *server)
 {
     int64_t until_ms = server->workers[0]->inbox.listens_until_ms;
 
-    return until_ms == 0 || clock_steady().ms < until_ms;
+    return (until_ms == 0 || clock_steady().ms < until_ms) && !redirects_may_have_dead_source(server);
 }
 
 /* Returns the length of a redirect lease for this peer. A worker raises its time after the stream has

@@ -72,6 +72,7 @@ void receipt_unpin(struct receipt **receipt)
         return;
     if (watcher == NULL && close_receipt(r) && wakes)
         server_wake_holders(r->server, post_me());
+    receipts_release(&r->causes, UINT64_MAX);
     free(r);
 }
 

@@ -32,6 +32,7 @@ struct receipt {
     _Atomic uint32_t pins;
     uint64_t number;        /* 0 with `watcher` */
     struct worker *watcher; /* see receipt_new_watched() */
+    struct held_receipt *causes; /* stay open as long as this one */
     struct receipt *prev, *next;
 };
 

@@ -545,7 +545,8 @@ static void ask(struct links *links, struct link *l, uint16_t member, uint64_t v
 }
 
 /* Clients may read the keys of a node that has not got their prefixes, for example by a detour. That node
- * reports no changes, so these copies last for the time of a lease at most. */
+ * reports no changes, so these copies last for the time of a lease at most. So do those of listeners without a
+ * redirect lease. */
 static void expire_untracked_copies(struct worker *w, struct link *l)
 {
     struct blob *prefixes;
@@ -559,6 +560,15 @@ static void expire_untracked_copies(struct worker *w, struct link *l)
         blob_unpin(&prefixes);
     }
     l->unheard_until = after(w->steady, (span){option_live(w->exec.options, cluster_lease_ms)});
+}
+
+/* A listener that sends no requests would not notice this. */
+static bool lacks_redirect_lease(const struct link *l)
+{
+    const struct worker *w = l->links->worker;
+
+    return w->index == 0 && has_lease(l) && !is_before(w->steady, l->listens_until) &&
+           tracking_has_listeners(w->server->tracking);
 }
 
 static span question_pause(const struct worker *w)
@@ -575,7 +585,7 @@ static bool look_at(struct links *links, struct link *l, uint16_t member, uint64
         l->tracks = false; /* no client needs invalidations */
     if (l->tracks && !is_before(w->steady, l->heard_until))
         tracked_lost(l);
-    if (l->tracks || version == l->prefixes)
+    if (l->tracks ? !lacks_redirect_lease(l) : version == l->prefixes)
         l->unheard_until = (instant){0};
     else
         expire_untracked_copies(w, l);
