@@ -9,6 +9,7 @@ from account_history import check
 from caller import Callers
 from connection import Connection
 from history import GET, OK, SET, Operation
+from job_history import is_upset
 from machine import connect, now, sleep
 from workload import PORT, Gone
 
@@ -58,9 +59,10 @@ class Accounts(Callers):
                 for k in self.weather.nodes.running():
                     self.run(self.try_at_once, k, self.writes[USER][-2].value)
 
-    def longest_wait(self):
-        """A change waits for serving leases, and some seeds have long ones. This is the server's own limit."""
-        return max(super().longest_wait(), 3 + 3 * self.weather.lease)
+    def longest_wait(self, request):
+        """After a fault, a change waits for serving leases, and some seeds have long ones. This is the server's own limit."""
+        has_fault = is_upset(self.weather.faulty, request.begin, request.end)
+        return max(super().longest_wait(request), (3 + 3 * self.weather.lease) * has_fault)
 
     def try_at_once(self, k, number):
         """A reply that comes too early is ahead of the change only for a moment."""

@@ -87,9 +87,9 @@ class Callers(Workload):
 
     def violations(self, upsets):
         return (self.wrong(upsets) + value_history.needless_errors(self.failed, self.weather.faulty, self.plan.is_full) +
-                value_history.slow(self.calls, self.weather.delays, self.longest_wait()))
+                value_history.slow(self.calls, self.weather.delays, self.longest_wait))
 
-    def longest_wait(self):
+    def longest_wait(self, _request):
         return value_history.SLOW
 
     def summary(self):

@@ -24,15 +24,14 @@ def check(history, upsets=(), outages=(), crashes=(), lately=LATELY):
         elif o.kind == GET and o.outcome == MISS and o.key in seen:
             if not is_upset([*upsets, *outages, *crashes], o.begin, o.end):
                 last, write = seen.pop(o.key), written[o.key]
-                if why := loss(write, last.begin, o.end, upsets, outages, crashes, lately):
+                is_outdated = lately and write.outcome != OK and last.value != write.value
+                if not is_outdated and (why := loss(write, last.begin, o.end, upsets, outages, crashes, lately)):
                     found.append(Violation(o.key, why, [write, last, o]))
     return found
 
 
 def loss(write, begin, end, upsets, outages, crashes, lately):
     crashes = [crash for crash in crashes if is_upset([crash], begin, end)]
-    if lately and write.outcome != OK:
-        return None
     if is_upset(upsets, begin, end) or any(lately and write.end > first - lately for first, _ in crashes):
         return None
     if crashes:

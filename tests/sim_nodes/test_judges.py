@@ -275,6 +275,7 @@ class Resting(Judge):
         reads = op(SET, 6, 2, REFUSED), miss(9)
         self.finds(None, self.check(*reads, outages=[(5, 7)]))
         self.finds("a key was lost although all nodes had save-files", self.check(*reads, outages=[(5, 7)], lately=0))
+        self.finds("a resting key was lost", self.check(op(SET, 6, 2, UNKNOWN), op(GET, 8, 2), miss(9)))
 
 
 class Pages(Judge):

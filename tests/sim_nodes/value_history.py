@@ -58,6 +58,6 @@ def needless_errors(failed, upsets, is_full):
             if not is_upset(upsets, o.begin, o.end) and not (is_full and "memory" in text.lower())]
 
 
-def slow(history, delays, limit=SLOW):
+def slow(history, delays, limit_of=lambda _: SLOW):
     return [Violation(o.key, "a request took too long", [o]) for o in history
-            if o.end - o.begin > limit and not is_upset(delays, o.begin, o.end)]
+            if o.end - o.begin > limit_of(o) and not is_upset(delays, o.begin, o.end)]
