@@ -43,6 +43,7 @@ struct cluster_state {
      * node if the remaining items are only in a replica here, and SOURCE_AWAITED if the standby of a dead
      * donor may still offer some. */
     const uint16_t *source;
+    bool pulls_from_standby; /* some of these members have the items only in a replica */
     /* For each granule: a number that changes when the items that this node has kept become invalid. If this
      * node gets a granule back and the number is still the same, no other node has served the granule in the
      * meantime, and the kept items are valid. NULL: kept items are never valid. */

@@ -331,6 +331,7 @@ static uint16_t source_of(const struct cluster *c, const struct view *view, unsi
 
 void claims_sources(struct cluster *c, const struct view *view)
 {
+    c->state.pulls_from_standby = false;
     for (unsigned g = 0; g < granules_of(c); g++) {
         c->next_source[g] = NOBODY;
         if (!granule_set_has(c->active, g))
@@ -339,6 +340,7 @@ void claims_sources(struct cluster *c, const struct view *view)
         /* Items are pulled only after this node may serve the granule. Before that, they may turn out to be
          * invalid. A pull that has begun may outlast a lapse. */
         c->next_source[g] = leases_allow(c, g) || failover_keep_source(c, g) ? source_of(c, view, g) : NOBODY;
+        c->state.pulls_from_standby |= c->granules[g].pull == PULL_FROM_STANDBY;
     }
 }
 

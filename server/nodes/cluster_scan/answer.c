@@ -47,8 +47,9 @@ static bool is_in_replica(const struct answering *n, unsigned g)
 {
     const struct routes *r = routes_with(n, g);
 
-    return r->source[g] != NOBODY && (r->source[g] == SOURCE_AWAITED || r->source[g] == r->self ||
-                                      (n->x->server->standby != NULL && r->failed_over[g]));
+    return r->source[g] != NOBODY &&
+           (r->source[g] == SOURCE_AWAITED || r->source[g] == r->self || r->pulls_from_standby ||
+            (n->x->server->standby != NULL && r->failed_over[g]));
 }
 
 static void add_source(struct answering *n, unsigned g)

@@ -162,6 +162,7 @@ static struct routes *make_routes(const struct cluster_state *state)
     }
     fill_holders(r);
     fill_sources(r, state->source);
+    r->pulls_from_standby = state->pulls_from_standby;
     memcpy(r->losses, state->losses, r->view->rules.granules * sizeof *r->losses);
     if (state->items_id != NULL)
         memcpy(r->items_id, state->items_id, r->view->rules.granules * sizeof *r->items_id);

@@ -35,7 +35,7 @@ struct routes *routes_new(const struct view *view, uint16_t self)
     r->since = clock_steady();
     r->unserved_since = r->moving_since = r->failed_at = r->resumed_at = (instant){0};
     r->self = self;
-    r->all_slots = r->pulls = false;
+    r->all_slots = r->pulls = r->pulls_from_standby = false;
     r->description = NULL;
     r->slot_bits = (unsigned)__builtin_ctz(SLOTS / view->rules.granules);
     for (unsigned granule = 0; granule < GRANULES_MAX; granule++) {

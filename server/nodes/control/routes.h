@@ -28,6 +28,7 @@ struct routes {
     uint16_t self;           /* index in view->members */
     bool all_slots;          /* this node serves all slots. For keys, ask routes_all_here() */
     bool pulls;              /* at least one granule has a source */
+    bool pulls_from_standby; /* like in cluster_state */
     struct description *description;
     unsigned slot_bits; /* a granule has 2^slot_bits slots; the arrays below are valid up to the last one */
     /* For each granule: an index in view->members, ROUTE_HERE or ROUTE_NOBODY. Each request reads this, and a
