@@ -105,7 +105,7 @@ struct post_box {
     /* A message did not fit: tell all clients that use tracking that everything is invalid. */
     bool all_invalid;
     struct held_receipt *lost_receipts; /* of such messages */
-    _Atomic bool some; /* true if the inbox is not empty; can be read without the lock */
+    _Atomic bool some;                  /* true if the inbox is not empty; can be read without the lock */
 };
 void post_box_clear(struct post_box *box);
 /* Drops the messages of a worker that ends, also those that arrive later, so that no reply waits for them. */

@@ -78,7 +78,8 @@ bool peer_streams_add_redirect(struct server *server, uint64_t mark, enum stream
                                const struct blob *body, post_address about, post_address to);
 /* Pins the receipt until the peers have all such records so far, or are given up. It may be NULL. */
 void peer_streams_await_redirects(struct server *server, struct receipt *receipt);
-/* Returns for how long from now on writers wait for any such record that this peer lacks. It may be negative. */
+/* Returns for how long from now on writers wait for any such record that this peer lacks. It may be negative.
+ */
 span peer_streams_patience(struct server *server, const struct node_id *peer, instant now);
 /* A client of this node subscribes. Until its reply, other nodes may publish without counting it. */
 void peer_streams_note_subscribe(struct server *server);

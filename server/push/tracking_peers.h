@@ -20,9 +20,9 @@
  * get another reply. Nodes of 0.4.0 send no CONFIRM, and get no lease.
  *
  * An invalidation for a listener (tracking.h) takes two hops: to the reader's node, and from there over a
- * stream. So listeners also need a *redirect lease* from each node. It ends before any writer stops waiting for
- * an invalidation that this node may have to pass on: with the node's own tracking leases, with the one under
- * which an unconfirmed invalidation came or a link was lost, and when the stream would be given up.
+ * stream. So listeners also need a *redirect lease* from each node. It ends before any writer stops waiting
+ * for an invalidation that this node may have to pass on: with the node's own tracking leases, with the one
+ * under which an unconfirmed invalidation came or a link was lost, and when the stream would be given up.
  * tests/system/forms/redirect_model.py searches these rules. */
 #ifndef CORRAL_TRACKING_PEERS_H
 #define CORRAL_TRACKING_PEERS_H

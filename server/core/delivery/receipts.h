@@ -30,8 +30,8 @@ enum {
 struct receipt {
     struct server *server;
     _Atomic uint32_t pins;
-    uint64_t number;        /* 0 with `watcher` */
-    struct worker *watcher; /* see receipt_new_watched() */
+    uint64_t number;             /* 0 with `watcher` */
+    struct worker *watcher;      /* see receipt_new_watched() */
     struct held_receipt *causes; /* stay open as long as this one */
     struct receipt *prev, *next;
 };

@@ -545,8 +545,8 @@ static void ask(struct links *links, struct link *l, uint16_t member, uint64_t v
 }
 
 /* Clients may read the keys of a node that has not got their prefixes, for example by a detour. That node
- * reports no changes, so these copies last for the time of a lease at most. So do those of listeners without a
- * redirect lease. */
+ * reports no changes, so these copies last for the time of a lease at most. So do those of listeners without
+ * a redirect lease. */
 static void expire_untracked_copies(struct worker *w, struct link *l)
 {
     struct blob *prefixes;

@@ -75,7 +75,8 @@ struct tracked_state {
     instant look_at;
     struct timer timer; /* wakes the worker then */
     bool confirms;      /* there are unconfirmed invalidations */
-    /* Of the invalidations for lost links, until they have arrived; and when the first of their leases ends. */
+    /* Of the invalidations for lost links, until they have arrived; and when the first of their leases ends.
+     */
     struct receipt *lost;
     instant lost_until;
 };
