@@ -5,6 +5,7 @@
 #include "server/command/handlers.h"
 #include "server/core/clients.h"
 #include "server/core/pause.h"
+#include "server/nodes/control/control.h"
 #include "server/nodes/remote/gather/everywhere.h"
 #include "server/nodes/remote/gather/gather.h"
 #include "server/nodes/remote/link/link.h"
@@ -169,7 +170,8 @@ static struct gather *begin(struct exec *x, enum kind kind, const struct request
     if (g == NULL)
         return NULL;
     counter_add(x->counters, gather_everywhere, 1);
-    g->deadline = after(g->deadline, (span){DETECTION_MS + 2 * (int64_t)x->options->cluster_lease_ms});
+    if (control_has_majority(x->server->control)) /* otherwise, there is no failover to wait for */
+        g->deadline = after(g->deadline, (span){DETECTION_MS + 2 * (int64_t)x->options->cluster_lease_ms});
     if (kind == PAUSE || kind == UNPAUSE)
         give_version(x, g);
     return g;
