@@ -264,6 +264,7 @@ struct session {
         struct delete_guard guard;
     } deleting;
     uint64_t refused;            /* with ENDS_REFUSED: where the request ends, counted like `position` */
+    uint64_t has_seen_keys;      /* 1 + the `position` of a request that has waited here for an element */
     struct slow_job *slow_job;   /* with HOLDS_SLOW_JOB */
     struct session *next, *prev; /* links of the registry; only clients.c uses them */
 };

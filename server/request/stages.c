@@ -126,8 +126,11 @@ static void wait_elsewhere(struct exec *x)
 {
     struct session *s = x->session;
 
-    if (s->parked != PARK_NOT)
-        request_ends(x->worker, s, ENDS_ELSEWHERE);
+    if (s->parked == PARK_NOT)
+        return;
+    if (s->pop != NULL && x->asked == NULL)
+        s->has_seen_keys = s->position + 1;
+    request_ends(x->worker, s, ENDS_ELSEWHERE);
 }
 
 /* Call this when a request is refused. */

@@ -122,7 +122,10 @@ static void wait(struct exec *x, const struct command *command, const struct req
 
 bool blocking_must_see_keys(const struct exec *x, const struct command *command, const struct request *rq)
 {
-    return x->session->pop == NULL && request_names_unevictable_key(x, command, rq);
+    const struct session *s = x->session;
+    bool has_seen = s->pop != NULL || (s->outcome != PARK_FRESH && s->has_seen_keys == s->position + 1);
+
+    return !has_seen && request_names_unevictable_key(x, command, rq);
 }
 
 /* CLIENT UNBLOCK or a shutdown ends the wait early, which says nothing about the keys. */
