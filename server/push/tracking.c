@@ -276,6 +276,8 @@ static void tell_asker(struct exec *x, struct blob *body)
     post_address who = who_asks(x);
 
     post_later(x->server, is_by_prefix(x) ? WORKER_MSG_CHANGED : WORKER_MSG_INVALID, body, who, &who, 1);
+    if (x->asked == NULL && x->session->push->tracking.redirect_node != 0)
+        receipts_await_batch(x->worker); /* no later write would wait for it */
 }
 
 static bool has_prefix_of(const struct push *push, struct slice name)
