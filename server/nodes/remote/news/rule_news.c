@@ -63,6 +63,7 @@ struct rule_news {
     instant differs_since[KEY_RULES]; /* ms 0: all nodes agree */
     instant waits_since;              /* for a confirmation, or to catch up; ms 0: it does not */
     struct timer timer;
+    bool had_quorum;
     uint64_t password_serial; /* of the last requirepass that all nodes are known to have */
 };
 
@@ -644,9 +645,21 @@ void rule_news_turn(struct worker *w)
         look(w, false);
 }
 
+/* A node without granules has no lease that could expire while it is cut off. */
+static void check_quorum(struct server *server)
+{
+    struct rule_news *n = server->rule_news;
+    bool has_quorum = server->control != NULL && control_has_quorum(server->control);
+
+    if (n->had_quorum && !has_quorum)
+        fall_behind(server, 0);
+    n->had_quorum = has_quorum;
+}
+
 void rule_news_tick(struct worker *w)
 {
     settings_tick(w->server, w->steady);
+    check_quorum(w->server);
     look(w, true);
 }
 
