@@ -112,6 +112,7 @@ static void count_keys(struct answering *n)
         n->a.flags |= ANSWER_MOVING;
     n->a.count = store_key_count(server->store, n->x->db).items;
     n->a.away = joint_keys_sizes(server->joint_keys).away;
+    n->a.guests = joint_keys_arrived(server->joint_keys);
     n->a.process = joint_keys_process(server->joint_keys);
     n->a.activity = move_activity(server);
     if (shares || n->a.activity != before)

@@ -3,7 +3,7 @@
 #include "protocol/cut.h"
 #include "protocol/resp.h"
 
-enum { ANSWER_HEAD = 35 + GRANULE_BITMAP, ANSWER_PARTS = 5 };
+enum { ANSWER_HEAD = 43 + GRANULE_BITMAP, ANSWER_PARTS = 5 };
 
 unsigned bitmap_count(const uint8_t bitmap[GRANULE_BITMAP])
 {
@@ -65,7 +65,7 @@ void scan_answer_put(const struct scan_answer *a, struct out *out)
     uint8_t head[ANSWER_HEAD], *to = number_put(number_put(head, a->flags, 1), a->donated, 2);
     const struct slice parts[ANSWER_PARTS] = {{head, sizeof head}, a->sources, a->moves, a->keys, a->unsure};
 
-    to = number_put(number_put(to, a->count, 8), a->away, 8);
+    to = number_put(number_put(number_put(to, a->count, 8), a->away, 8), a->guests, 8);
     to = number_put(number_put(to, a->process, 8), a->activity, 8);
     memcpy(to, a->served, sizeof a->served);
     out_commit(out, resp_put_array(out_room(out, RESP_HEADER_MAX), ANSWER_PARTS));
@@ -96,6 +96,7 @@ bool scan_answer_read(struct slice reply, struct scan_answer *a)
     a->donated = (uint16_t)take(&from, 2);
     a->count = take(&from, 8);
     a->away = take(&from, 8);
+    a->guests = take(&from, 8);
     a->process = take(&from, 8);
     a->activity = take(&from, 8);
     memcpy(a->served, from, sizeof a->served);

@@ -67,6 +67,7 @@ struct scan_answer {
     uint8_t flags;
     uint16_t donated;           /* for TOPIC_DONATED: the number of granules in its sources */
     uint64_t count, away;       /* of its keys in the store, and of those at the joint node */
+    uint64_t guests;            /* how many keys of other homes have arrived */
     uint64_t process, activity; /* see move_activity() */
     uint8_t served[GRANULE_BITMAP];
     struct slice sources; /* struct scan_source */

@@ -105,6 +105,8 @@ void rounds_add(struct rounds *r, const struct scan_answer *a)
     t->claims += bitmap_count(a->served);
     t->donated += a->donated;
     t->count += a->count;
+    t->away += a->away;
+    t->guests += a->guests;
     t->size += a->count + a->away;
     t->largest = MAX(t->largest, a->count + a->away);
     t->activity += XXH3_64bits_withSeed(&a->activity, sizeof a->activity, a->process);
@@ -135,6 +137,10 @@ static enum round_end after_count(struct rounds *r, unsigned granules)
         return ROUND_DONE;
     if (t->flags & ANSWER_OUTDATED)
         return ROUND_UNSERVED;
+    if (t->away > t->guests) { /* the answer with a key may have been lost, so that no move is open */
+        r->quiet = 0;
+        return ROUND_MOVING;
+    }
     if (!(t->flags & (ANSWER_SHARES | ANSWER_MOVING)) && t->claims == granules)
         return ROUND_DONE;
     r->quiet = (t->flags & ANSWER_MOVING) || t->claims != granules ? 0 : t->activity | 1;

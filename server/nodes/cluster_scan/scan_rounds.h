@@ -24,8 +24,9 @@ struct tally_of_round {
     unsigned flags;                /* enum answer_flags */
     unsigned claims, donated;      /* numbers of granules */
     uint64_t count, size, largest; /* the last two include keys that are away */
-    uint64_t activity;             /* a hash */
-    uint64_t drawn_from;           /* the number of keys at the nodes that have drawn one */
+    uint64_t away, guests;
+    uint64_t activity;   /* a hash */
+    uint64_t drawn_from; /* the number of keys at the nodes that have drawn one */
 };
 
 struct rounds {

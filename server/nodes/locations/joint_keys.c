@@ -198,6 +198,13 @@ struct joint_keys_sizes joint_keys_sizes(const struct joint_keys *j)
     return (struct joint_keys_sizes){atomic_load(&j->away_len), atomic_load(&j->guests_len)};
 }
 
+size_t joint_keys_arrived(struct joint_keys *j)
+{
+    LOCKED(&j->lock);
+
+    return HASH_COUNT(j->guests) - j->coming;
+}
+
 bool joint_keys_has_partner(struct joint_keys *j, bool (*lives)(void *arg, const struct node_id *node),
                             void *arg)
 {

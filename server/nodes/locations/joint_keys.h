@@ -80,6 +80,8 @@ struct joint_keys_sizes {
     size_t away, guests;
 };
 struct joint_keys_sizes joint_keys_sizes(const struct joint_keys *joint_keys);
+/* Returns the number of guests, without those that this node has only asked for. */
+size_t joint_keys_arrived(struct joint_keys *joint_keys);
 
 /* Returns true if `lives` selects the home of some guest, or a node that has keys of this one. */
 bool joint_keys_has_partner(struct joint_keys *joint_keys,

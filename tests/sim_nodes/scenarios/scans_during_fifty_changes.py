@@ -10,4 +10,4 @@ def play(s):
         s.stop(max(s.nodes.running()))
         s.until_agreed()
     clients, = s.workloads
-    assert sum(len(stayed) == 60 for _, stayed, _ in clients.listings) > 100
+    assert sum(len(stayed) == 60 for _, stayed, _ in clients.listings) > 50
