@@ -6,10 +6,9 @@ import random
 import re
 
 from account_history import check
-from caller import Callers
+from caller import Operators
 from connection import Connection
 from history import GET, OK, SET, Operation
-from job_history import is_upset
 from machine import connect, now, sleep
 from workload import PORT, Gone
 
@@ -34,7 +33,7 @@ class Visit(Connection):
         self.file = self.socket.makefile("rb")
 
 
-class Accounts(Callers):
+class Accounts(Operators):
     """The user's password is its number. A key pattern shows the number, too, and a deletion has one of its own."""
     NAME = "accounts"
 
@@ -58,11 +57,6 @@ class Accounts(Callers):
             if name == USER and len(self.writes[USER]) > 1 and self.writes[USER][-2].value not in self.deletions:
                 for k in self.weather.nodes.running():
                     self.run(self.try_at_once, k, self.writes[USER][-2].value)
-
-    def longest_wait(self, request):
-        """After a fault, a change waits for serving leases, and some seeds have long ones. This is the server's own limit."""
-        has_fault = is_upset(self.weather.faulty, request.begin, request.end)
-        return max(super().longest_wait(request), (3 + 3 * self.weather.lease) * has_fault)
 
     def try_at_once(self, k, number):
         """A reply that comes too early is ahead of the change only for a moment."""

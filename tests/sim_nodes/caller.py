@@ -6,6 +6,7 @@ import machine
 import value_history
 from dialects import Error, failure, read_resp, resp
 from history import OK, UNKNOWN, Operation
+from job_history import is_upset
 from machine import now
 from workload import PORT, Workload, tally
 
@@ -94,3 +95,12 @@ class Callers(Workload):
 
     def summary(self):
         return tally(self.calls)
+
+
+class Operators(Callers):
+    """Clients that change users or options."""
+
+    def longest_wait(self, request):
+        """After a fault, a change waits for serving leases, and some seeds have long ones. This is the server's own limit."""
+        has_fault = is_upset(self.weather.faulty, request.begin, request.end)
+        return max(super().longest_wait(request), (3 + 3 * self.weather.lease) * has_fault)

@@ -1,7 +1,7 @@
 """rules.py - operators who change rules about keys with CONFIG SET. rule_history.py checks the result."""
 import itertools
 
-from caller import Callers
+from caller import Operators
 from history import GET, OK, SET, Operation
 from machine import now, sleep
 from rule_history import check
@@ -12,7 +12,7 @@ PAUSE = 20    # seconds at most between two changes of an operator
 SPREADS = 2   # seconds in which all nodes get a value
 
 
-class Rules(Callers):
+class Rules(Operators):
     """Only a word that matches no key changes, because the other judges rely on the rules of the plan."""
     NAME = "rules"
 
