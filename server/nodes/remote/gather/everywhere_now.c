@@ -136,6 +136,7 @@ static bool ask_once(struct exec *x, uint16_t member, enum everywhere_kind kind,
                              .flags = PEER_LOCAL | PEER_AWAITED,
                              .max_wait_ms = MAX_WAIT_MS,
                              .silence_ms = outage_silence_in_script(x, member),
+                             .overfills = true,
                              .done = on_answer,
                              .arg = &asked};
     struct link *l = links_to(x->worker->links, member);
@@ -145,7 +146,7 @@ static bool ask_once(struct exec *x, uint16_t member, enum everywhere_kind kind,
     if (call == NULL)
         return false;
     call_count_silence_from_now(call);
-    if (!link_answers_now(l, call, MAX_WAIT_MS) && !s->answered)
+    if ((call->link == NULL || !link_answers_now(l, call, MAX_WAIT_MS)) && !s->answered)
         call_forget(&call);
     return s->valid;
 }

@@ -670,6 +670,12 @@ static bool moves_keys(const struct call_options *call)
            call->kind == PEER_BACK || call->kind == PEER_SPARED || call->kind == PEER_MOVE;
 }
 
+/* No call ends while a script waits for the answer to its own. */
+static bool has_reserve(const struct call_options *call)
+{
+    return moves_keys(call) || ((call->flags & PEER_LOCAL) && (call->flags & PEER_AWAITED));
+}
+
 /* Returns false if the call has to be refused. */
 static bool make_room(const struct links *links, struct link *l, size_t more, const struct call_options *call)
 {
@@ -677,7 +683,7 @@ static bool make_room(const struct links *links, struct link *l, size_t more, co
     size_t pending = out_pending(&l->out), most = option_live(o, cluster_link_buffer);
     uint32_t calls_max = (uint32_t)option_live(o, cluster_calls_max);
 
-    if (moves_keys(call) ? links->calls - links->ended_len >= 2 * calls_max : links->calls >= calls_max)
+    if (has_reserve(call) ? links->calls - links->ended_len >= 2 * calls_max : links->calls >= calls_max)
         return false;
     if (pending <= most)
         l->overfilled = 0;
