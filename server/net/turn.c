@@ -111,8 +111,8 @@ static unsigned events_needed(const struct conn *c)
  * wait again, so LOOP_HANGUP stays. While the worker reads, it only comes together with LOOP_READ. */
 static void listen_as_needed(struct conn *c)
 {
-    if (c->is_request ||
-        ((is_soon_back(c) || awaits_parts(c)) && c->listens_to == LOOP_READ && out_pending(&c->pending) == 0))
+    if (c->is_request || ((is_soon_back(c) || awaits_parts(c)) && c->listens_to == LOOP_READ && !c->paused &&
+                          out_pending(&c->pending) == 0))
         return;
     unsigned events = events_needed(c);
 
