@@ -289,6 +289,17 @@ static void skip_list(struct gather *g)
     }
 }
 
+/* A node that has refused its share has said why. */
+static void reply_without_share(struct exec *x, const struct gather *g)
+{
+    struct slice error = gather_error(g);
+
+    if (error.len > 0)
+        reply_raw(x, error.data, error.len);
+    else
+        several_nodes_lost(x);
+}
+
 bool split_begin(struct exec *x, const struct command *command, struct request *rq)
 {
     struct gather *g = x->gathered;
@@ -308,7 +319,7 @@ bool split_begin(struct exec *x, const struct command *command, struct request *
         if (several_nodes_lack_unevictable(x, g, command_keys(command, rq), rq) ||
             several_nodes_lack_origin_key(x, g, command_keys(command, rq), rq)) {
             skip_list(g);
-            several_nodes_lost(x);
+            reply_without_share(x, g);
             return false;
         }
     }
