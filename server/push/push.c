@@ -549,6 +549,7 @@ void push_deliver(struct worker *w)
     fetch(w);
     if (opening->all_lost) {
         flush_listeners(w);
+        close_listeners_after_failure(w);
         close_subscribers(w, WORKER_MSG_GAP, clock_steady());
     }
     while ((msg = opening->first) != NULL) {

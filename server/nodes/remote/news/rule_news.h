@@ -11,8 +11,8 @@
  *    node. So it is also enough if the members include a majority of the voters, and no other node has asked
  *    them for a lease for two leases.
  * 2. A node may have missed a change while it had no serving lease. So it is *behind* (SERVER_BEHIND) when it
- *    starts, loses its leases or its quorum, gets a lease after it had none, or meets a node without one.
- *    Its clients' requests for keys are then treated as if no node served these keys.
+ *    starts, loses its leases or its quorum, gets a lease after it had none, or meets a node while it has
+ *    none. Its clients' requests for keys are then treated as if no node served these keys.
  * 3. It has caught up when a node that is not behind has answered since then, or else when all living
  *    members have, and include a majority of the voters. If it holds granules, that one node must serve, too.
  *    Only nodes that see it alive count, because they make the next change wait for it.
