@@ -10,6 +10,7 @@
 #include "server/nodes/cluster_scan/cursor.h"
 #include "server/nodes/handover/handover_take.h"
 #include "server/nodes/handover/hidden.h"
+#include "server/nodes/handover/joint/joint.h"
 #include "server/store/visits.h"
 
 enum { STEP_MAX = 500 }; /* items that are visited while a shard is locked */
@@ -292,6 +293,8 @@ void scan_answer_write(struct exec *x, const struct routes *routes, const struct
     CHECK(routes->view->rules.granules <= GRANULE_BITMAP * 8);
     if (q->pause_ms > 0)
         move_pause(x->worker, (span){q->pause_ms});
+    if (q->flags & QUESTION_RECALLS)
+        (void)joint_keys_want_all_back(x->server->joint_keys, joint_any_key, NULL);
     if (q->topic == TOPIC_MARK && q->token >= CURSOR_TOKEN_MIN && q->token < CURSOR_TOKEN_END)
         gains_set_mark(&x->server->handover->gains, q->token, q->previous_token, routes->version);
     look_at_granules(&n);

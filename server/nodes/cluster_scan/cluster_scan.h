@@ -17,6 +17,7 @@
  *
  * Counting. One round is enough if nothing moves. Otherwise, it takes two rounds in which no item is on its
  * way, with no move between them. If that fails twice, the nodes pause their moves for a few round trips.
+ * If the joint node then lacks keys that their homes have sent, the homes ask for all their keys back.
  *
  * Nodes of 0.4.0 do not know the questions. Then remote/gather/everywhere.h says what happens. */
 #ifndef CORRAL_CLUSTER_SCAN_H

@@ -34,6 +34,7 @@ enum question_flags {
     QUESTION_DONATED = 4, /* for TOPIC_EXIST: donors have these keys */
     QUESTION_ANY_NAME = 8,
     QUESTION_ANY_TYPE = 16,
+    QUESTION_RECALLS = 32, /* the node asks for all its keys that are away */
 };
 
 struct scan_question {

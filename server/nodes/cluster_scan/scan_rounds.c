@@ -56,8 +56,10 @@ void rounds_ask(struct rounds *r, struct scan_question *q)
     const struct cursor *c = &r->cursor;
 
     *q = (struct scan_question){.topic = r->kind == KIND_DRAW ? TOPIC_DRAW : TOPIC_STATE,
-                                .flags = c->pass > 0 ? QUESTION_REPEATS : 0,
+                                .flags = (c->pass > 0 ? QUESTION_REPEATS : 0) |
+                                         (r->recalls ? QUESTION_RECALLS : 0),
                                 .token = c->token};
+    r->recalls = false;
     if (r->step == STEP_MARK) {
         q->topic = TOPIC_MARK;
         q->previous_token = r->previous_token;
@@ -137,14 +139,14 @@ static enum round_end after_count(struct rounds *r, unsigned granules)
         return ROUND_DONE;
     if (t->flags & ANSWER_OUTDATED)
         return ROUND_UNSERVED;
-    if (t->away > t->guests) { /* the answer with a key may have been lost, so that no move is open */
-        r->quiet = 0;
-        return ROUND_MOVING;
-    }
     if (!(t->flags & (ANSWER_SHARES | ANSWER_MOVING)) && t->claims == granules)
         return ROUND_DONE;
     r->quiet = (t->flags & ANSWER_MOVING) || t->claims != granules ? 0 : t->activity | 1;
-    return r->quiet != 0 && r->quiet == quiet ? ROUND_DONE : ROUND_MOVING;
+    if (r->quiet == 0 || r->quiet != quiet)
+        return ROUND_MOVING;
+    /* The answer with a key was lost, or the joint node has restarted. Only the home can find out which. */
+    r->recalls = t->away > t->guests;
+    return r->recalls ? ROUND_MOVING : ROUND_DONE;
 }
 
 /* ---- listing ---- */

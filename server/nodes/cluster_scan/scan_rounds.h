@@ -40,6 +40,7 @@ struct rounds {
     bool is_whole;      /* the reply has all remaining keys */
     bool has_page;      /* it has some page already */
     bool may_repeat;    /* `keys` may have duplicates */
+    bool recalls;       /* no item is on its way, but the joint node lacks some keys that are away */
     bool is_over;       /* no page is left */
     uint64_t largest;   /* see struct tally_of_round */
     uint64_t quiet;     /* `activity` of the last round if no item was on its way; else 0 */

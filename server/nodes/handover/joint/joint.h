@@ -136,4 +136,7 @@ void joint_forget(struct server *server, const struct routes *next);
 /* Returns the state of this module for one worker, or NULL if memory is short. Release it with free(). */
 struct joint_state *joint_state_new(void);
 
+/* For joint_keys_want_all_back(). */
+bool joint_any_key(void *arg, uint8_t db, struct slice name);
+
 #endif

@@ -130,7 +130,6 @@ uint16_t joint_place_of_away(struct worker *w, uint8_t db, struct slice name);
 void joint_call_back(struct worker *w);
 /* The same for noted keys if this node serves granule 0 itself. Call it between requests. */
 void joint_call_back_here(struct worker *w);
-bool joint_any_key(void *arg, uint8_t db, struct slice name);
 
 /* ---- joint_refusals.c ---- */
 
