@@ -166,11 +166,13 @@ spells()
         --driver plain-resp,plain-text --clients 100 --keys 1 --reads 1 --ttl 0 --fill-ms 200
 }
 
+# If a load is overdue, these hot keys take its value on probation (server/herd/README.md).
 @test "with a herd-protect rule, plain clients get no old values, whether the writer deletes or stores keys" {
     start_node --herd-protect '* park 5000' --lease-max-ms 60000
     for update in delete set; do
-        spells 'stale == 0' 'changes > 20 && late > 0' --driver plain-resp,plain-text,lock --clients 60 --keys 3 \
-            --ttl 0 --fill-ms 50 --think-ms 10 --update $update --update-rate 40 --key-prefix $update: --seconds 1.5
+        spells 'hits > 0' 'stale == 0 && changes > 20 && late > 0' --driver plain-resp,plain-text,lock --clients 60 \
+            --keys 3 --ttl 0 --fill-ms 50 --think-ms 10 --update $update --update-rate 40 --key-prefix $update: \
+            --seconds 1.5
     done
 }
 
