@@ -374,7 +374,7 @@ static struct peer *find_peer(const struct peer_streams *s, const struct node_id
     return p;
 }
 
-span peer_streams_patience(struct server *server, const struct node_id *peer, instant now)
+span peer_streams_max_wait(struct server *server, const struct node_id *peer, instant now)
 {
     LOCKED(&server->peer_streams->lock);
     const struct peer *p = find_peer(server->peer_streams, peer);

@@ -80,7 +80,7 @@ bool peer_streams_add_redirect(struct server *server, uint64_t mark, enum stream
 void peer_streams_await_redirects(struct server *server, struct receipt *receipt);
 /* Returns for how long from now on writers wait for any such record that this peer lacks. It may be negative.
  */
-span peer_streams_patience(struct server *server, const struct node_id *peer, instant now);
+span peer_streams_max_wait(struct server *server, const struct node_id *peer, instant now);
 /* A client of this node subscribes. Until its reply, other nodes may publish without counting it. */
 void peer_streams_note_subscribe(struct server *server);
 /* Call it when no client can publish any more. */

@@ -170,7 +170,7 @@ static span redirect_lease(struct server *server, const struct node_id *peer)
         if (awaited_ms != 0)
             until_ms = MIN(until_ms, awaited_ms);
     }
-    return (span){MAX(MIN(until_ms - now.ms, peer_streams_patience(server, peer, now).ms), 0)};
+    return (span){MAX(MIN(until_ms - now.ms, peer_streams_max_wait(server, peer, now).ms), 0)};
 }
 
 bool tracking_leases_last(const struct server *server)
