@@ -141,7 +141,8 @@ check_config() # [options]
 # bats test_tags=extended
 @test "a compaction delays no write if the disk has room" {
     small_disk 500m
-    start --appendonly yes --maxmemory 32mb --keep-memory 16mb --pack no --auto-aof-rewrite-min-size 1mb
+    # The counter also has the writes behind a backlog of a sixteenth of maxmemory, so all data must fit into that.
+    start --appendonly yes --maxmemory 1gb --keep-memory 16mb --pack no --auto-aof-rewrite-min-size 1mb
     sessions store kept:random 10000 1 1 1 1 1 1
     eventually eval '[ "$(info aof_rewrites)" -gt 1 ]'
     is 0 info aof_writes_delayed
