@@ -47,7 +47,8 @@ static bool set_has(struct slice pattern, size_t *at, uint8_t c, bool nocase)
 
 /* Returns true if the element of the pattern at *at matches `c`, and moves *at behind it. The element must
  * not be a star. */
-static bool element_takes(struct slice pattern, size_t *at, uint8_t c, bool nocase)
+[[gnu::always_inline]] static inline bool element_takes(struct slice pattern, size_t *at, uint8_t c,
+                                                        bool nocase)
 {
     uint8_t want = pattern.data[(*at)++];
 
@@ -61,7 +62,7 @@ static bool element_takes(struct slice pattern, size_t *at, uint8_t c, bool noca
     return folded(want, nocase) == c;
 }
 
-static bool matches(struct slice pattern, struct slice text, bool nocase)
+[[gnu::always_inline]] static inline bool matches(struct slice pattern, struct slice text, bool nocase)
 {
     size_t p = 0, t = 0;
     /* the position behind the last star, and the end of the text that this star matches */

@@ -75,6 +75,11 @@ static inline void racy_write(void *to, const void *from, size_t n)
         }
     }
 }
+static inline void racy_clear(void *to, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        racy_store8((uint8_t *)to + i, 0);
+}
 static inline bool racy_equals(const void *racy, const void *mine, size_t n)
 {
     for (size_t i = 0; i < n; i++)
@@ -99,6 +104,10 @@ static inline void racy_read(void *to, const void *from, size_t n)
 static inline void racy_write(void *to, const void *from, size_t n)
 {
     memcpy(to, from, n);
+}
+static inline void racy_clear(void *to, size_t n)
+{
+    memset(to, 0, n);
 }
 /* Returns 0 if eight bytes are the same. */
 static inline uint64_t racy_difference(const uint8_t *a, const uint8_t *b)

@@ -343,17 +343,17 @@ static void make_empty(uint8_t *image, size_t size)
     heap_make(image, &h->heap, sizeof *h, (uint32_t)size);
 }
 
-/* Adds a chunk with these elements at the end of the list. Returns false if there is no room. */
-static bool add_elements(uint8_t *image, const uint8_t *elements, uint32_t len, uint32_t count)
+bool chain_append_all(uint8_t *image, struct slice elements, uint32_t count)
 {
     struct chain *h = head_of(image);
+    uint32_t len = (uint32_t)elements.len;
     uint32_t chunk = add_chunk(image, h->last, 0, h->count, len);
     struct chunk *c;
 
     if (chunk == 0)
         return false;
     c = chunk_at(image, chunk);
-    memcpy(bytes_of(c), elements, len);
+    memcpy(bytes_of(c), elements.data, len);
     c->to = len;
     c->count = count;
     h->count += count;
@@ -365,8 +365,8 @@ void chain_make(uint8_t *image, size_t size, const uint8_t *run, size_t run_len)
 {
     make_empty(image, size);
     if (run_len > PACKED_HEAD)
-        CHECK(add_elements(image, run + PACKED_HEAD, (uint32_t)run_len - PACKED_HEAD,
-                           collection_head(run).packed_count));
+        CHECK(chain_append_all(image, (struct slice){run + PACKED_HEAD, run_len - PACKED_HEAD},
+                               collection_head(run).packed_count));
 }
 
 struct list_place chain_place(const uint8_t *image, struct list_place of_run)
@@ -383,6 +383,16 @@ size_t chain_wants(const uint8_t *image, const struct element *e)
            more = heap_cost(sizeof(struct chunk) + (size > most ? size : most));
 
     return h->heap.size + more <= SIZE_MAX_OF_IMAGE ? h->heap.size + more : 0;
+}
+
+size_t chain_wants_for_all(const uint8_t *image, struct slice elements)
+{
+    const struct heap *heap = &chain_look(image)->heap;
+    size_t size = heap->size - heap_loose_end(image, heap) + heap_cost(sizeof(struct chunk) + elements.len);
+
+    if (size < heap->size + HEAP_PIECE_MIN)
+        size = heap->size + HEAP_PIECE_MIN;
+    return size <= SIZE_MAX_OF_IMAGE ? size : 0;
 }
 
 void chain_lengthen(uint8_t *image, size_t size)
@@ -532,7 +542,7 @@ bool chain_arrive(uint8_t *to, size_t size, const uint8_t *from, size_t len, str
         /* If crafted pieces overlap, some of these bytes may be gone. */
         if (!said_chunk(from, len, at, &c, &elements) ||
             (spent != NULL && !(elements_are_valid(elements.data, elements.len, &some) && some == c.count)) ||
-            !add_elements(to, elements.data, (uint32_t)elements.len, c.count))
+            !chain_append_all(to, elements, c.count))
             return false;
         heap_spend_checked(from, len, at, spent);
     }

@@ -57,6 +57,10 @@ bool chain_insert(uint8_t *image, struct list_place *place, const struct element
 /* Adds an element at the end if it fits behind those of the last chunk. This is the most common insertion,
  * and needs no place. */
 bool chain_append(uint8_t *image, const struct element *e);
+/* Adds `count` elements at the end, in a new chunk. Returns false if the image must be made longer,
+ * to chain_wants_for_all(). */
+bool chain_append_all(uint8_t *image, struct slice elements, uint32_t count);
+size_t chain_wants_for_all(const uint8_t *image, struct slice elements);
 /* Frees the unused end of the last chunk if the element does not fit there. A list that is appended with this
  * call before each element is as short as a copy by chain_arrive(). */
 void chain_fit_last(uint8_t *image, const struct element *e);

@@ -40,8 +40,12 @@ static bool is_stream(const uint8_t *image)
 
 uint32_t collection_count(const uint8_t *image)
 {
-    if (is_stream(image))
-        return stream_look(image)->count;
+    uint32_t count;
+
+    if (is_stream(image)) {
+        memcpy(&count, image + offsetof(struct stream, count), sizeof count); /* the log does not align it */
+        return count;
+    }
     if (!collection_is_hashed(image))
         return collection_head(image).packed_count;
     return is_list(image) ? chain_look(image)->count : hashed_count(image);

@@ -172,6 +172,16 @@ bool list_insert(uint8_t *run, size_t *len, struct list_place place, const struc
     return true;
 }
 
+bool list_append_all(uint8_t *run, size_t *len, struct slice elements, uint32_t count)
+{
+    if (*len + elements.len > PACKED_MAX)
+        return false;
+    memcpy(run + *len, elements.data, elements.len);
+    *len += elements.len;
+    count_more(run, (int)count);
+    return true;
+}
+
 bool list_replace(uint8_t *run, size_t *len, struct list_place place, const struct element *e)
 {
     size_t had = element_size_at(run + place.at), size = element_size(e);

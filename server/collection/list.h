@@ -51,6 +51,8 @@ static inline bool list_walk_next(struct list_walk *walk, struct slice *element)
 size_t list_make(uint8_t *run);
 /* Returns false if the list is full and has to become a large one. */
 bool list_insert(uint8_t *run, size_t *len, struct list_place place, const struct element *e);
+/* The same for `count` elements that are added at the end. */
+bool list_append_all(uint8_t *run, size_t *len, struct slice elements, uint32_t count);
 /* Replaces the element behind `place`. Returns false and changes nothing if there is no room. */
 bool list_replace(uint8_t *run, size_t *len, struct list_place place, const struct element *e);
 void list_remove(uint8_t *run, size_t *len, struct list_place place, uint32_t n);

@@ -29,7 +29,11 @@ struct stream {
     uint8_t last[STREAM_ID_BYTES], deleted[STREAM_ID_BYTES];
     struct shelf chunks;
     uint32_t groups, groups_len; /* the first group in the order of names, or 0; and the number of groups */
+    /* A piece with the offsets of all groups in the order of names, or 0. Older versions of Corral have
+     * padding here, so stream_copy() ignores the value. */
+    uint32_t group_index;
 };
+static_assert(sizeof(struct stream) == 248, "images of other versions have a head of this size");
 
 static inline const struct stream *stream_look(const uint8_t *image)
 {

@@ -123,6 +123,23 @@ static struct stream_group *group_at(struct copy *c, uint32_t group)
     return (struct stream_group *)(void *)(c->to + group + HEAP_OVERHEAD);
 }
 
+/* A consumer gets hints only if it had some, so that the copy is not longer than the original. */
+static bool take_consumer(struct copy *c, const struct stream_consumer *consumer, struct slice rest,
+                          uint32_t *piece)
+{
+    size_t plain = sizeof *consumer + consumer->name_len,
+           with_hints = stream_consumer_bytes(consumer->name_len);
+    uint8_t *to;
+
+    if (!take(c, sizeof *consumer + rest.len >= with_hints ? with_hints : plain, piece))
+        return false;
+    if (c->to == NULL)
+        return true;
+    to = memset(c->to + *piece + HEAP_OVERHEAD, 0, heap_room(c->to, *piece));
+    memcpy(mempcpy(to, consumer, sizeof *consumer), rest.data, consumer->name_len);
+    return true;
+}
+
 /* Checks that the table and the linked list contain the same consumers. */
 static bool copy_consumers(struct copy *c, const struct stream_group *from, uint32_t group,
                            struct slice *table)
@@ -144,7 +161,7 @@ static bool copy_consumers(struct copy *c, const struct stream_group *from, uint
             !is_next_name(&name, rest, consumer.name_len, count))
             return false;
         consumer.pending = 0; /* the pending entries are counted when their rows are copied */
-        if (!take_with(c, &consumer, sizeof consumer, rest.data, consumer.name_len, &piece))
+        if (!take_consumer(c, &consumer, rest, &piece))
             return false;
         if (c->to == NULL)
             continue;
@@ -222,6 +239,23 @@ static bool copy_groups(struct copy *c, const struct stream *s)
     return count == s->groups_len;
 }
 
+/* The original may have no index. Then the copy gets one only if it does not become longer by this. */
+static bool index_groups(struct copy *c, const struct stream *s)
+{
+    size_t bytes = s->groups_len * sizeof(uint32_t);
+    uint32_t piece;
+
+    if (s->groups_len <= STREAM_GROUPS_FEW || c->size + heap_cost(bytes) > c->len)
+        return true;
+    if (!take(c, bytes, &piece))
+        return false;
+    if (c->to != NULL) {
+        stream_head(c->to)->group_index = piece;
+        stream_groups_index(c->to);
+    }
+    return true;
+}
+
 /* ---- all of it ---- */
 
 size_t stream_copy_size(const uint8_t *from, size_t len)
@@ -233,24 +267,25 @@ size_t stream_copy_size(const uint8_t *from, size_t len)
         return 0;
     memcpy(&s, from, sizeof s);
     if (s.head.kind != COLLECTION_STREAM || s.head.flags != 0 || s.count > s.added || !copy_chunks(&c, &s) ||
-        !copy_groups(&c, &s))
+        !copy_groups(&c, &s) || !index_groups(&c, &s))
         return 0;
     return c.size > sizeof s + HEAP_END ? c.size : c.size + HEAP_PIECE_MIN;
 }
 
 bool stream_copy(uint8_t *to, size_t size, const uint8_t *from, size_t len, struct spent_pages *spent)
 {
-    struct copy c = {.from = from, .len = len, .to = to, .spent = spent};
+    struct copy c = {
+        .from = from, .len = len, .to = to, .size = sizeof(struct stream) + HEAP_END, .spent = spent};
     struct stream *copy = stream_head(to), s;
     bool is_copied;
 
     memcpy(&s, from, sizeof s);
     *copy = s;
     copy->chunks = (struct shelf){0};
-    copy->groups = 0;
+    copy->groups = copy->group_index = 0;
     heap_make(to, &copy->heap, sizeof s, (uint32_t)size);
     heap_spend_free(from, len, s.heap.first, spent);
-    is_copied = copy_chunks(&c, &s) && copy_groups(&c, &s);
+    is_copied = copy_chunks(&c, &s) && copy_groups(&c, &s) && index_groups(&c, &s);
     CHECK(is_copied || spent != NULL); /* if crafted pieces overlap, some of their bytes may be gone */
     return is_copied;
 }

@@ -25,10 +25,28 @@ static struct slice group_name(const uint8_t *image, uint32_t piece)
     return stream_group_name(piece_look(image, piece));
 }
 
+/* Returns a link from which the search for a name can begin. */
+static uint32_t *group_link_before(uint8_t *image, struct slice name)
+{
+    struct stream *s = stream_head(image);
+    const uint32_t *index = piece_look(image, s->group_index);
+    uint32_t low = 0, high = s->group_index != 0 ? s->groups_len : 0;
+
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+
+        if (stream_names_compare(group_name(image, index[middle]), name) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low > 0 ? &((struct stream_group *)piece_at(image, index[low - 1]))->next : &s->groups;
+}
+
 /* Returns the link to the first group whose name is equal to this one or comes after it. */
 static uint32_t *group_link(uint8_t *image, struct slice name, int *order)
 {
-    uint32_t *link = &stream_head(image)->groups;
+    uint32_t *link = group_link_before(image, name);
 
     *order = 1;
     while (*link != 0 && (*order = stream_names_compare(group_name(image, *link), name)) < 0)
@@ -51,14 +69,48 @@ const struct stream_group *stream_group_next(const uint8_t *image, const struct 
     return next != 0 ? piece_look(image, next) : NULL;
 }
 
+void stream_groups_index(uint8_t *image)
+{
+    const struct stream *s = stream_look(image);
+    uint32_t *index = piece_at(image, s->group_index);
+
+    for (const struct stream_group *g = NULL;
+         s->group_index != 0 && (g = stream_group_next(image, g)) != NULL;)
+        *index++ = piece_of(image, g);
+}
+
+static size_t wider_index_bytes(const struct stream *s)
+{
+    return s->groups_len < STREAM_GROUPS_FEW ? 0 : 2 * (size_t)s->groups_len * sizeof(uint32_t);
+}
+
+/* Makes room for one more group in the index. Returns false if the image has to grow. */
+static bool widen_index(uint8_t *image)
+{
+    struct stream *s = stream_head(image);
+    uint32_t room = s->group_index != 0 ? heap_room(image, s->group_index) / (uint32_t)sizeof(uint32_t) : 0,
+             wider;
+
+    /* an index is made for more than a few groups, and never shrinks */
+    if (s->groups_len < STREAM_GROUPS_FEW || s->groups_len < room)
+        return true;
+    if ((wider = heap_take(image, &s->heap, wider_index_bytes(s))) == 0)
+        return false;
+    if (s->group_index != 0)
+        heap_give(image, &s->heap, s->group_index);
+    s->group_index = wider;
+    stream_groups_index(image);
+    return true;
+}
+
 struct stream_group *stream_group_add(uint8_t *image, struct slice name)
 {
     struct stream *s = stream_head(image);
-    uint32_t piece = heap_take(image, &s->heap, sizeof(struct stream_group) + name.len), *link;
     struct stream_group *g;
+    uint32_t piece, *link;
     int order;
 
-    if (piece == 0)
+    if (!widen_index(image) || (piece = heap_take(image, &s->heap, sizeof *g + name.len)) == 0)
         return NULL;
     link = group_link(image, name, &order);
     g = piece_at(image, piece);
@@ -67,7 +119,14 @@ struct stream_group *stream_group_add(uint8_t *image, struct slice name)
         memcpy(g + 1, name.data, name.len);
     *link = piece;
     s->groups_len++;
+    stream_groups_index(image);
     return g;
+}
+
+size_t stream_group_wants(const uint8_t *image, struct slice name)
+{
+    return stream_wants(image, sizeof(struct stream_group) + name.len + HEAP_PIECE_MIN +
+                                   wider_index_bytes(stream_look(image)));
 }
 
 static void give_rows(uint8_t *image, struct stream_group *g)
@@ -99,9 +158,18 @@ void stream_group_remove(uint8_t *image, struct stream_group *g)
     *link = g->next;
     s->groups_len--;
     heap_give(image, &s->heap, piece_of(image, g));
+    stream_groups_index(image);
 }
 
 /* ---- consumers ---- */
+
+/* Returns NULL if the consumer has none. */
+static struct stream_hints *hints_of(const uint8_t *image, const struct stream_consumer *c)
+{
+    if (heap_room(image, piece_of(image, c)) < stream_consumer_bytes(c->name_len))
+        return NULL;
+    return (struct stream_hints *)((uintptr_t)c + stream_hints_offset(c->name_len));
+}
 
 /* Returns a link from which the search for a name can begin. The table has the consumers in no particular
  * order. Among a sample of sqrt(n) of them, the nearest one before the name is about sqrt(n) links away. */
@@ -188,13 +256,14 @@ struct stream_consumer *stream_consumer_add(uint8_t *image, struct stream_group 
     int order;
 
     if (!free_number(image, g, &number) ||
-        (piece = heap_take(image, &stream_head(image)->heap, sizeof *c + name.len)) == 0)
+        (piece = heap_take(image, &stream_head(image)->heap, stream_consumer_bytes(name.len))) == 0)
         return NULL;
     link = consumer_link(image, g, name, &order);
     c = piece_at(image, piece);
     *c = (struct stream_consumer){.next = *link, .number = number, .name_len = (uint32_t)name.len};
     if (name.len > 0)
         memcpy(c + 1, name.data, name.len);
+    *hints_of(image, c) = (struct stream_hints){};
     *link = piece;
     table = piece_at(image, g->table);
     table[number] = piece;
@@ -206,7 +275,7 @@ struct stream_consumer *stream_consumer_add(uint8_t *image, struct stream_group 
 
 size_t stream_consumer_wants(const uint8_t *image, const struct stream_group *g, struct slice name)
 {
-    return stream_wants(image, sizeof(struct stream_consumer) + name.len + HEAP_PIECE_MIN +
+    return stream_wants(image, stream_consumer_bytes(name.len) + HEAP_PIECE_MIN +
                                    (2 * (size_t)g->table_len + 2) * sizeof(uint32_t));
 }
 
@@ -267,6 +336,10 @@ struct stream_pending *stream_rows_next(uint8_t *image, const struct stream_grou
 struct stream_own_rows stream_own_rows_from(const uint8_t *image, const struct stream_group *g,
                                             const struct stream_consumer *c, struct stream_id id)
 {
+    const struct stream_hints *hints = hints_of(image, c);
+
+    if (hints != NULL && stream_id_compare(id, stream_id_kept(hints->oldest)) < 0)
+        id = stream_id_kept(hints->oldest);
     return (struct stream_own_rows){.at = stream_rows_from(image, g, id),
                                     .consumer = c->number,
                                     .left = c->pending,
@@ -304,6 +377,17 @@ struct stream_pending *stream_own_rows_next(uint8_t *image, const struct stream_
             own->at.piece = own->counted_from;
     }
     return NULL;
+}
+
+void stream_own_rows_prepare(uint8_t *image, const struct stream_group *g, struct stream_consumer *c)
+{
+    struct stream_hints *hints;
+
+    if (g->rows.len <= 1 || c->pending == 0 || (hints = hints_of(image, c)) == NULL)
+        return;
+    struct stream_own_rows own = stream_own_rows_from(image, g, c, (struct stream_id){0, 0});
+
+    memcpy(hints->oldest, stream_own_rows_next(image, g, &own)->id, sizeof hints->oldest);
 }
 
 struct stream_pending *stream_pending_find(uint8_t *image, const struct stream_group *g, struct stream_id id)
@@ -385,6 +469,7 @@ struct stream_pending *stream_pending_give(uint8_t *image, struct stream_group *
                                            struct stream_consumer *consumer)
 {
     struct stream_pending *row = stream_pending_find(image, g, id);
+    struct stream_hints *hints = hints_of(image, consumer);
     struct stream_rows at;
     struct stream_rows_piece *r;
 
@@ -402,6 +487,11 @@ struct stream_pending *stream_pending_give(uint8_t *image, struct stream_group *
             memcpy(r->first, row->id, sizeof r->first);
         r->count++;
         g->pending++;
+    }
+    if (hints != NULL) {
+        if (consumer->pending == 0 || stream_id_compare(id, stream_id_kept(hints->oldest)) < 0)
+            stream_id_keep(hints->oldest, id);
+        hints->next_serial = halves_of(0); /* the caller may write any serial number to the row */
     }
     row->consumer = consumer->number;
     consumer->pending++;
@@ -491,10 +581,15 @@ bool stream_pending_is_released(const uint8_t *image, const struct stream_group 
     return c != NULL && c->number == row->consumer;
 }
 
-struct stream_released stream_group_released(const uint8_t *image, const struct stream_group *g)
+struct released {
+    uint32_t count;
+    uint64_t next; /* the serial number for the next one */
+};
+
+static struct released read_released(const uint8_t *image, const struct stream_group *g)
 {
     const struct stream_consumer *c = nameless(image, g);
-    struct stream_released released = {0, 0};
+    struct released released = {0, 0};
     const struct stream_pending *row;
     struct stream_own_rows own;
 
@@ -511,6 +606,28 @@ struct stream_released stream_group_released(const uint8_t *image, const struct 
     return released;
 }
 
+uint32_t stream_group_released(const uint8_t *image, const struct stream_group *g)
+{
+    return read_released(image, g).count;
+}
+
+uint64_t stream_next_serial(const uint8_t *image, const struct stream_group *g,
+                            const struct stream_consumer *c)
+{
+    const struct stream_hints *hints = c->pending > 0 ? hints_of(image, c) : NULL;
+    uint64_t known = hints != NULL ? halves_join(hints->next_serial) : 0;
+
+    return known != 0 ? known : read_released(image, g).next;
+}
+
+void stream_note_next_serial(uint8_t *image, struct stream_consumer *c, uint64_t serial)
+{
+    struct stream_hints *hints = hints_of(image, c);
+
+    if (hints != NULL)
+        hints->next_serial = halves_of(serial);
+}
+
 uint32_t stream_group_consumers(const uint8_t *image, const struct stream_group *g)
 {
     const struct stream_consumer *c = nameless(image, g);
@@ -521,13 +638,17 @@ uint32_t stream_group_consumers(const uint8_t *image, const struct stream_group 
 uint32_t stream_consumer_pending(const uint8_t *image, const struct stream_group *g,
                                  const struct stream_consumer *c)
 {
-    return c->pending - (c->name_len == 0 ? stream_group_released(image, g).count : 0);
+    return c->pending - (c->name_len == 0 ? stream_group_released(image, g) : 0);
 }
 
 /* ---- unused bytes ---- */
 
 void stream_groups_scrub(uint8_t *image)
 {
+    const struct stream *s = stream_look(image);
+
+    if (s->group_index != 0)
+        heap_scrub_rest(image, s->group_index, s->groups_len * sizeof(uint32_t));
     for (const struct stream_group *g = NULL; (g = stream_group_next(image, g)) != NULL;) {
         heap_scrub_rest(image, piece_of(image, g), sizeof *g + g->name_len);
         if (g->table != 0)
@@ -552,7 +673,9 @@ static void group_check(uint8_t *image, const struct stream_group *g)
 
     while ((row = stream_rows_next(image, g, &at)) != NULL) {
         struct stream_id id = stream_id_kept(row->id);
+        const struct stream_hints *hints = hints_of(image, stream_consumer_at(image, g, row->consumer));
 
+        CHECK(hints == NULL || stream_id_compare(id, stream_id_kept(hints->oldest)) >= 0);
         CHECK(rows++ == 0 || stream_id_compare(id, last) > 0);
         CHECK(row->consumer < g->table_len && stream_pending_find(image, g, id) == row);
         last = id;
@@ -567,12 +690,15 @@ static void group_check(uint8_t *image, const struct stream_group *g)
 
 void stream_groups_check(const uint8_t *image)
 {
+    const struct stream *s = stream_look(image);
+    const uint32_t *index = piece_look(image, s->group_index);
     const struct stream_group *g = NULL;
     uint32_t groups = 0;
 
     while ((g = stream_group_next(image, g)) != NULL) {
         group_check((uint8_t *)(uintptr_t)image, g);
+        CHECK(s->group_index == 0 || index[groups] == piece_of(image, g));
         groups++;
     }
-    CHECK(groups == stream_look(image)->groups_len);
+    CHECK(groups == s->groups_len);
 }

@@ -35,7 +35,7 @@ struct stream_consumer {
     uint32_t next, number, name_len, pending;
     /* Unix times in ms: the last request, and the last request that returned entries; 0 if there was none */
     struct halves seen, active;
-}; /* the name follows */
+}; /* the name follows, and maybe struct stream_hints */
 
 struct stream_pending {
     uint8_t id[STREAM_ID_BYTES];
@@ -74,10 +74,10 @@ static inline struct slice stream_consumer_name(const struct stream_consumer *c)
 struct stream_group *stream_group_find(uint8_t *image, struct slice name);
 /* Returns the next group, or NULL. `before` is NULL for the first call. */
 const struct stream_group *stream_group_next(const uint8_t *image, const struct stream_group *before);
-/* Adds a group, which must not exist yet. Returns NULL if the image has to grow by stream_wants(name.len +
- * STREAM_GROUP_ROOM) first. */
-enum { STREAM_GROUP_ROOM = 128 };
+/* Adds a group, which must not exist yet. Returns NULL if the image has to grow by stream_group_wants()
+ * first. */
 struct stream_group *stream_group_add(uint8_t *image, struct slice name);
+size_t stream_group_wants(const uint8_t *image, struct slice name);
 void stream_group_remove(uint8_t *image, struct stream_group *group);
 
 /* ---- consumers ---- */
@@ -119,6 +119,9 @@ struct stream_own_rows stream_own_rows_from(const uint8_t *image, const struct s
                                             const struct stream_consumer *consumer, struct stream_id id);
 struct stream_pending *stream_own_rows_next(uint8_t *image, const struct stream_group *group,
                                             struct stream_own_rows *own);
+/* Finds the first pending entry of a consumer, so that later searches can begin there. */
+void stream_own_rows_prepare(uint8_t *image, const struct stream_group *group,
+                             struct stream_consumer *consumer);
 struct stream_pending *stream_pending_find(uint8_t *image, const struct stream_group *group,
                                            struct stream_id id);
 /* Assigns an entry to a consumer, and returns its row. The row is new, or belonged to another consumer.
@@ -133,12 +136,15 @@ bool stream_pending_remove(uint8_t *image, struct stream_group *group, struct st
 
 bool stream_pending_is_released(const uint8_t *image, const struct stream_group *group,
                                 const struct stream_pending *row);
-struct stream_released {
-    uint32_t count;
-    uint64_t next; /* the serial number for the next one */
-};
-/* May read all pending entries, unless the consumer with the empty name has none. */
-struct stream_released stream_group_released(const uint8_t *image, const struct stream_group *group);
+/* Returns the number of released entries. May read all pending entries, unless the consumer with the empty
+ * name has none. */
+uint32_t stream_group_released(const uint8_t *image, const struct stream_group *group);
+/* Returns the serial number for the next released entry. The caller notes the number that follows those it
+ * has used, because otherwise the next call has to read all released entries. `nameless` is the consumer with
+ * the empty name. */
+uint64_t stream_next_serial(const uint8_t *image, const struct stream_group *group,
+                            const struct stream_consumer *nameless);
+void stream_note_next_serial(uint8_t *image, struct stream_consumer *nameless, uint64_t serial);
 /* Return the numbers that clients see: without a hidden consumer, and without released entries. */
 uint32_t stream_group_consumers(const uint8_t *image, const struct stream_group *group);
 uint32_t stream_consumer_pending(const uint8_t *image, const struct stream_group *group,

@@ -35,6 +35,30 @@ static inline int stream_names_compare(struct slice a, struct slice b)
     return order != 0 ? order : a.len == b.len ? 0 : a.len < b.len ? -1 : 1;
 }
 
+/* With more groups than this, a stream has an index of them, unless it came from an older version of Corral.
+ */
+enum { STREAM_GROUPS_FEW = 16 };
+/* Writes the offsets of all groups to the index, if there is one. */
+void stream_groups_index(uint8_t *image);
+
+/* Saves searches in the pending entries. It follows the name of a consumer if the piece is long enough, which
+ * it never is in older versions of Corral. Zeros are always valid, so stream_copy() and stream_scrub() write
+ * zeros. */
+struct stream_hints {
+    uint8_t oldest[STREAM_ID_BYTES]; /* the consumer has no pending entry with a lower ID */
+    struct halves next_serial;       /* see stream_next_serial(); 0 if it is unknown */
+};
+static_assert(sizeof(struct stream_hints) >= HEAP_PIECE_MIN, "a piece can have fewer spare bytes by chance");
+/* Returns the offset of the hints from the beginning of struct stream_consumer. */
+static inline size_t stream_hints_offset(size_t name_len)
+{
+    return (sizeof(struct stream_consumer) + name_len + 3) & ~(size_t)3;
+}
+static inline size_t stream_consumer_bytes(size_t name_len)
+{
+    return stream_hints_offset(name_len) + sizeof(struct stream_hints);
+}
+
 /* A piece with rows of pending entries. The rows follow this struct. */
 struct stream_rows_piece {
     uint8_t first[STREAM_ID_BYTES];

@@ -8,7 +8,7 @@
 #include "server/store/visits.h"
 
 enum {
-    STEP = 64,              /* number of buckets in a step, with some hundred items */
+    STEP = 256,             /* number of items in a step */
     PIECE_NS = 300 * 1000L, /* how long a piece of the walk may keep other clients waiting */
     PIECE_FIRST = 4 * 1024, /* size of the first block for listed keys */
     PIECE_BYTES = 128 * 1024,

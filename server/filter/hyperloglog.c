@@ -93,8 +93,8 @@ VECTOR_CLONES static void dense_merge(uint8_t *restrict registers, const uint8_t
     for (uint32_t i = 0; i < HLL_REGISTERS; i += sizeof(u8x32), dense += 24) {
         u32x8 four =
             __builtin_shufflevector(dense_words(dense), dense_words(dense + 12), 0, 1, 2, 3, 4, 5, 6, 7);
-        u8x32 bytes =
-            (u8x32)((four & 0x3f) | (four << 2 & 0x3f00) | (four << 4 & 0x3f0000) | (four << 6 & 0x3f000000));
+        u32x8 pairs = (four & 0xfff) | (four << 4 & 0xfff0000);
+        u8x32 bytes = (u8x32)((pairs & 0x3f003f) | (pairs << 2 & 0x3f003f00));
 
         for (uint32_t k = 0; k < sizeof bytes; k++)
             registers[i + k] = bytes[k] > registers[i + k] ? bytes[k] : registers[i + k];
@@ -107,8 +107,8 @@ VECTOR_CLONES static void dense_pack(uint8_t *dense, const uint8_t *registers)
         u32x4 four;
 
         memcpy(&four, registers + i, sizeof four);
-        u8x16 bytes =
-            (u8x16)((four & 0x3f) | (four >> 2 & 0xfc0) | (four >> 4 & 0x3f000) | (four >> 6 & 0xfc0000));
+        u32x4 pairs = (four & 0x3f003f) | (four >> 2 & 0xfc00fc0);
+        u8x16 bytes = (u8x16)((pairs & 0xfff) | (pairs >> 4 & 0xfff000));
         bytes = __builtin_shufflevector(bytes, bytes, 0, 1, 2, 4, 5, 6, 8, 9, 10, 12, 13, 14, 15, 15, 15, 15);
         memcpy(dense, &bytes, 12);
     }

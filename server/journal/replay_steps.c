@@ -146,7 +146,7 @@ static enum applied set_group(struct writing *w, struct record_in *in)
     if (in->is_damaged)
         return APPLIED_DAMAGED;
     while (g == NULL && (g = stream_group_add(w->image, name)) == NULL) {
-        if (!stream_grow(w, stream_wants(w->image, name.len + STREAM_GROUP_ROOM)))
+        if (!stream_grow(w, stream_group_wants(w->image, name)))
             return APPLIED_NO_SPACE;
     }
     stream_id_keep(g->last, last);

@@ -266,6 +266,11 @@ struct blob *blob_grow(struct blob *blob, size_t capacity, size_t room)
     return grown;
 }
 
+size_t blob_room(struct blob *blob)
+{
+    return malloc_usable_size(blob) - sizeof *blob;
+}
+
 struct blob *blob_shorten(struct blob *blob, size_t capacity)
 {
     struct blob *shorter = blob;

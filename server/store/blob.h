@@ -48,6 +48,8 @@ bool blob_is_sole(const struct blob *blob);
  * old blob stays valid. If the blob has to move, it gets enough addresses to grow up to `room` bytes
  * without moving again. These addresses use no memory until then. */
 struct blob *blob_grow(struct blob *blob, size_t capacity, size_t room);
+/* Returns the capacity up to which the blob can grow without moving. */
+size_t blob_room(struct blob *blob);
 /* Shortens a blob that only the caller has pinned, and frees the rest of its memory. The blob may move. */
 struct blob *blob_shorten(struct blob *blob, size_t capacity);
 /* Returns the heap bytes of all blobs of the process. */

@@ -201,7 +201,7 @@ static void slot_put(struct bucket *b, unsigned slot, struct slot_content c)
         bits = (bits & ~(1u << (22 + slot))) | (uint32_t)c.fetched << (22 + slot);
     else
         racy_store8(&b->chain,
-                    (uint8_t)((b->chain & ~BUCKET_FETCHED_10) | (c.fetched ? BUCKET_FETCHED_10 : 0)));
+                    (bucket_is_chained(b) ? BUCKET_CHAINED : 0) | (c.fetched ? BUCKET_FETCHED_10 : 0));
     racy_store32(&b->bits, bits);
     racy_store32(&b->refs[slot], c.ref);
     racy_store8(&b->tags[slot], c.tag);
@@ -286,7 +286,7 @@ static void overflow_lower(struct index *ix, struct bucket *top)
         if (item)
             ix->moved(ix->arg, id_of(ix, top, i), id_of(ix, to, i));
     }
-    racy_store8(&to->chain, top->chain);
+    racy_store8(&to->chain, racy_load8(&top->chain));
     racy_store32(&before->refs[BUCKET_LINK_SLOT], (uint32_t)(to - ix->overflow));
     bucket_write_end(home);
     for (unsigned i = 0; i < BUCKET_SLOTS; i++)
@@ -331,7 +331,7 @@ static slot_id chain_add(struct index *ix, struct bucket *home, struct slot_cont
             slot_put(b, slot, c);
             return id_of(ix, b, slot);
         }
-        if (!(b->chain & BUCKET_CHAINED))
+        if (!bucket_is_chained(b))
             break;
     }
     struct bucket *more = overflow_new(ix);
@@ -353,7 +353,7 @@ static void chain_take(struct index *ix, struct bucket *home, struct bucket *b, 
     struct bucket *last = home, *before = NULL;
 
     slot_clear(b, slot);
-    while (last->chain & BUCKET_CHAINED) {
+    while (bucket_is_chained(last)) {
         before = last;
         last = bucket_next(ix, last);
     }
@@ -395,7 +395,7 @@ static void split(struct index *ix)
     struct bucket *b = from;
     unsigned slot = 0;
     while (b != NULL) {
-        if (slot == BUCKET_SLOTS || (slot == BUCKET_LINK_SLOT && (b->chain & BUCKET_CHAINED))) {
+        if (slot == BUCKET_SLOTS || (slot == BUCKET_LINK_SLOT && bucket_is_chained(b))) {
             b = bucket_next(ix, b);
             slot = 0;
             continue;
@@ -413,7 +413,7 @@ static void split(struct index *ix)
          * the loop has not looked at the current contents of the slot yet. */
         bool lone = b != from &&
                     (uint32_t)__builtin_popcount(~bucket_match(b, 0) & bucket_items_mask(b)) == 1 &&
-                    !(b->chain & BUCKET_CHAINED);
+                    !bucket_is_chained(b);
         chain_take(ix, from, b, slot);
         if (lone)
             break;

@@ -149,15 +149,19 @@ static inline uint32_t bucket_match(const struct bucket *b, uint8_t tag)
     return mask;
 #endif
 }
+static inline bool bucket_is_chained(const struct bucket *b)
+{
+    return racy_load8(&b->chain) & BUCKET_CHAINED;
+}
 /* Returns a mask of the slots that can contain items. In a chained bucket, slot 10 is not one of them. */
 static inline uint32_t bucket_items_mask(const struct bucket *b)
 {
-    return racy_load8(&b->chain) & BUCKET_CHAINED ? (1u << BUCKET_LINK_SLOT) - 1 : (1u << BUCKET_SLOTS) - 1;
+    return bucket_is_chained(b) ? (1u << BUCKET_LINK_SLOT) - 1 : (1u << BUCKET_SLOTS) - 1;
 }
 /* Returns the next bucket of a chain, or NULL at its end. */
 static inline struct bucket *bucket_next(const struct index *ix, const struct bucket *b)
 {
-    if (!(racy_load8(&b->chain) & BUCKET_CHAINED))
+    if (!bucket_is_chained(b))
         return NULL;
     uint32_t number = racy_load32(&b->refs[BUCKET_LINK_SLOT]);
     return number < ix->overflow_max ? &ix->overflow[number] : NULL;
@@ -172,15 +176,14 @@ static inline bool bucket_fetched(const struct bucket *b, unsigned slot)
 {
     if (slot < BUCKET_LINK_SLOT)
         return (racy_load32(&b->bits) >> (22 + slot)) & 1;
-    /* Readers must not write the chain byte. So for slot 10, its hit bits also count as "fetched". */
-    return (racy_load8(&b->chain) & BUCKET_FETCHED_10) != 0 || bucket_hits(b, slot) != 0;
+    return racy_load8(&b->chain) & BUCKET_FETCHED_10;
 }
 static inline void bucket_set_fetched(struct bucket *b, unsigned slot)
 {
     if (slot < BUCKET_LINK_SLOT)
         racy_store32(&b->bits, racy_load32(&b->bits) | 1u << (22 + slot));
-    else
-        racy_store8(&b->chain, (uint8_t)(racy_load8(&b->chain) | BUCKET_FETCHED_10));
+    else if (!bucket_fetched(b, slot)) /* atomic, so that a reader never undoes a writer's BUCKET_CHAINED */
+        __atomic_fetch_or(&b->chain, BUCKET_FETCHED_10, __ATOMIC_RELAXED);
 }
 static inline void bucket_hit(struct bucket *b, unsigned slot)
 {
@@ -191,6 +194,8 @@ static inline void bucket_hit(struct bucket *b, unsigned slot)
         raised += 1u << (2 * slot);
     if (slot < BUCKET_LINK_SLOT)
         raised |= 1u << (22 + slot);
+    else
+        bucket_set_fetched(b, slot);
     if (raised != bits)
         racy_store32(&b->bits, raised);
 }

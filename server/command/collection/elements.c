@@ -1,8 +1,27 @@
 #include "server/command/collection/elements.h"
 
+#include "server/base/check.h"
 #include "server/collection/chain.h"
 
 /* ---- changing ---- */
+
+static void make_if_absent(struct writing *w)
+{
+    if (w->image == NULL) {
+        w->len = list_make(w->run);
+        w->image = w->run;
+    }
+}
+
+static bool become_large(struct writing *w)
+{
+    size_t len = w->len;
+
+    if (!writing_make(w, chain_size(len)))
+        return false;
+    chain_make(w->image, w->len, w->run, len);
+    return true;
+}
 
 bool elements_insert(struct writing *w, struct list_place place, struct slice text)
 {
@@ -10,15 +29,12 @@ bool elements_insert(struct writing *w, struct list_place place, struct slice te
 
     STEP(w->steps, insert, place.number, text);
     if (w->image == w->run) {
-        size_t len = w->len;
-
         if (list_insert(w->run, &w->len, place, &e)) {
             w->changed = true;
             return true;
         }
-        if (!writing_make(w, chain_size(len)))
+        if (!become_large(w))
             return false;
-        chain_make(w->image, w->len, w->run, len);
         place = chain_place(w->image, place);
     }
     while (!chain_insert(w->image, &place, &e))
@@ -45,10 +61,7 @@ static bool append(struct writing *w, struct slice text)
 
 bool elements_push(struct writing *w, enum list_end end, struct slice text)
 {
-    if (w->image == NULL) {
-        w->len = list_make(w->run);
-        w->image = w->run;
-    }
+    make_if_absent(w);
     if (end == LIST_RIGHT && append(w, text))
         return true;
     return elements_insert(w, elements_before(w, end == LIST_LEFT ? 0 : UINT32_MAX), text);
@@ -93,6 +106,51 @@ void elements_drop(struct writing *w, enum list_end end, uint32_t count)
     struct list_place place = elements_before(w, end == LIST_LEFT ? 0 : collection_count(w->image) - count);
 
     elements_remove(w, &place, count);
+}
+
+/* ---- building ---- */
+
+void pushing_begin(struct pushing *p, struct writing *w)
+{
+    CHECK(w->steps == NULL);
+    p->w = w;
+    p->len = p->count = 0;
+}
+
+bool pushing_flush(struct pushing *p)
+{
+    struct slice elements = {p->elements, p->len};
+    struct writing *w = p->w;
+    uint32_t count = p->count;
+
+    if (count == 0)
+        return true;
+    p->len = p->count = 0;
+    make_if_absent(w);
+    w->changed = true;
+    if (w->image == w->run && list_append_all(w->run, &w->len, elements, count))
+        return true;
+    if (w->image == w->run && !become_large(w))
+        return false;
+    while (!chain_append_all(w->image, elements, count))
+        if (!writing_lengthen(w, chain_wants_for_all(w->image, elements)))
+            return false;
+    return true;
+}
+
+bool pushing_add(struct pushing *p, struct slice text)
+{
+    struct element e = element_of(text);
+    size_t size = element_size(&e);
+
+    if (size > sizeof p->elements - p->len && !pushing_flush(p))
+        return false;
+    if (size > sizeof p->elements)
+        return elements_push(p->w, LIST_RIGHT, text);
+    element_put(p->elements + p->len, &e);
+    p->len += (uint32_t)size;
+    p->count++;
+    return true;
 }
 
 /* ---- replies ---- */

@@ -25,6 +25,18 @@ static inline struct list_place elements_before(const struct writing *w, uint32_
     return list_place_before(w->image, w->len, number);
 }
 
+/* Builds a new list from many elements, a whole chunk at a time. It is long, so do not initialise it. */
+struct pushing {
+    struct writing *w;
+    uint32_t len, count;
+    uint8_t elements[4072]; /* what fits into the longest chunk */
+};
+void pushing_begin(struct pushing *p, struct writing *w);
+bool pushing_add(struct pushing *p, struct slice text);
+/* Appends the collected elements to the list. Call it after the last one. Both return false if the store
+ * refused them. */
+bool pushing_flush(struct pushing *p);
+
 /* Replies with an array of the first `count` elements from one end. The list must have that many. */
 void elements_reply(struct exec *x, const uint8_t *image, size_t len, enum list_end end, uint32_t count);
 /* Replies with the first element from one end, as a bulk string. Returns the element inside the output

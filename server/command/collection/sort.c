@@ -219,7 +219,7 @@ static void add_item(struct sort *s, struct slice element)
     if (to == NULL)
         return;
     out_commit(&s->bytes, piece_put(to, element));
-    s->items[s->count++].element_at = (struct place){s->bytes.len - element.len, element.len};
+    s->items[s->count++] = (struct sorted_item){.element_at = {s->bytes.len - element.len, element.len}};
 }
 
 /* Copies the elements in their present order. If the client does not want them sorted, DESC reverses this
@@ -259,7 +259,8 @@ static bool read_elements(struct sort *s)
     case ACCESS_ABSENT: return true;
     case ACCESS_FOUND: break;
     }
-    if ((s->items = calloc(collection_count(r.image), sizeof *s->items)) != NULL)
+    /* calloc() would return the pages of a long array to the kernel, and each would cause a page fault. */
+    if ((s->items = malloc(collection_count(r.image) * sizeof *s->items)) != NULL)
         take_elements(s, &r);
     /* The order of a set can be different each time. A stored list and a script need a fixed order, so sort
      * the elements anyway. */

@@ -2,7 +2,6 @@
 
 #include <stdlib.h>
 
-#include "server/base/process/spent_pages.h"
 #include "server/command/arguments.h"
 #include "server/command/collection/building.h"
 #include "server/command/collection/elements.h"
@@ -82,38 +81,24 @@ struct extras {
 };
 enum { TAG_BYTES = 8 };
 
-/* Like reply_bulk(), but a long payload is not in memory twice. Its bytes are gone afterwards. */
-static void reply_and_spend(struct exec *x, struct slice payload)
+/* Begins a payload with a placeholder for its type, which is not known yet. Returns where it begins. */
+static size_t begin_payload(struct out *to)
 {
-    struct spent_pages *spent = spent_pages_new(payload);
+    size_t mark = out_mark(to);
 
-    out_commit(x->out, resp_put_bulk_header(out_room(x->out, RESP_HEADER_MAX), payload.len));
-    out_append_spent(x->out, payload, spent);
-    out_append(x->out, "\r\n", 2);
-    spent_pages_free(&spent);
-}
-
-static void reply_with_extras(struct exec *x, struct slice payload, const struct extras *extras)
-{
-    uint8_t tags[STORE_TAGS_MAX * TAG_BYTES], *end = tags;
-
-    for (unsigned i = 0; i < extras->tags.len; i++)
-        end = number_put(end, extras->tags.tags[i], TAG_BYTES);
-    reply_array(x, 3);
-    reply_and_spend(x, payload);
-    reply_integer(x, extras->flags);
-    reply_bulk(x, (struct slice){tags, (size_t)(end - tags)});
+    out_append(to, "", 1);
+    return mark;
 }
 
 /* Writes the type over its placeholder, and appends the tail. */
-static void finish(struct out *payload, enum payload_type type)
+static void finish(struct out *to, size_t mark, enum payload_type type)
 {
-    uint8_t *room = out_room(payload, PAYLOAD_TAIL);
+    uint8_t *room = out_room(to, PAYLOAD_TAIL);
 
-    if (payload->failed)
+    if (to->failed)
         return;
-    payload->data[0] = (uint8_t)type;
-    out_commit(payload, payload_end(payload->data, room, type));
+    to->data[mark] = (uint8_t)type;
+    out_commit(to, payload_end(to->data + mark, room, type));
 }
 
 static enum payload_type put_collection(struct out *payload, const struct reading *r)
@@ -134,9 +119,9 @@ bool dump_put(struct exec *x, const struct key *key, struct out *payload)
     enum payload_type type = PAYLOAD_STRING;
     struct store_edit edit;
     struct reading r;
+    size_t mark = begin_payload(payload);
     uint8_t state;
 
-    out_append(payload, "", 1);
     store_edit_begin(x->store, x->local, key, x->now, &edit);
     state = edit_exists(&edit) ? edit.state : ITEM_NEGATIVE;
     if (state_shows(state)) {
@@ -152,49 +137,53 @@ bool dump_put(struct exec *x, const struct key *key, struct out *payload)
         type = put_collection(payload, &r);
         reading_close(&r);
     }
-    finish(payload, type);
+    finish(payload, mark, type);
     return state_exists(state);
 }
 
-/* `extras` is NULL for DUMP. */
-static void reply_payload(struct exec *x, struct out *payload, enum payload_type type,
-                          const struct extras *extras)
+/* Turns the payload at the end of the output into a reply, so a long payload is not in memory twice. `extras`
+ * is NULL for DUMP. */
+static void reply_payload(struct exec *x, size_t mark, enum payload_type type, const struct extras *extras)
 {
-    finish(payload, type);
-    if (payload->failed) {
-        x->out->over |= payload->over;
-        x->out->failed = true;
-    } else {
-        if (extras != NULL)
-            reply_with_extras(x, (struct slice){payload->data, payload->len}, extras);
-        else
-            reply_and_spend(x, (struct slice){payload->data, payload->len});
-    }
-    out_free(payload);
+    uint8_t head[2 * RESP_HEADER_MAX], tags[STORE_TAGS_MAX * TAG_BYTES];
+    uint8_t *end = extras != NULL ? resp_put_array(head, 3) : head;
+
+    finish(x->out, mark, type);
+    if (x->out->failed)
+        return;
+    end = resp_put_bulk_header(end, x->out->len - mark);
+    out_insert(x->out, mark, head, (size_t)(end - head));
+    out_append(x->out, "\r\n", 2);
+    if (extras == NULL)
+        return;
+    for (size_t i = 0; i < extras->tags.len; i++)
+        number_put(tags + i * TAG_BYTES, extras->tags.tags[i], TAG_BYTES);
+    reply_integer(x, extras->flags);
+    reply_bulk(x, (struct slice){tags, (size_t)extras->tags.len * TAG_BYTES});
 }
 
 /* Replies with null if the key does not hold a collection. It had about `len` bytes a moment ago. */
 static void dump_collection(struct exec *x, const struct key *key, size_t len, const struct extras *extras)
 {
-    struct out payload = {.limit = x->out->limit};
     enum payload_type type;
     struct reading r;
+    size_t mark;
 
     growth_prepare(x->worker, len);
     if (reading_open(x, key, COLLECTION_ANY, &r) != ACCESS_FOUND) {
         reply_null(x);
         return;
     }
-    out_append(&payload, "", 1); /* placeholder for the type, which is not known yet */
-    type = put_collection(&payload, &r);
+    mark = begin_payload(x->out);
+    type = put_collection(x->out, &r);
     reading_close(&r);
-    reply_payload(x, &payload, type, extras);
+    reply_payload(x, mark, type, extras);
 }
 
 static void dump_string(struct exec *x, const struct key *key)
 {
-    struct out payload = {.limit = x->out->limit};
     struct held_value held;
+    size_t mark;
 
     switch (value_hold(x, key, &held)) {
     case VALUE_MISSING: reply_null(x); return;
@@ -202,10 +191,10 @@ static void dump_string(struct exec *x, const struct key *key)
     case VALUE_NO_MEMORY: reply_store_refused(x, STORE_NO_SPACE); return;
     case VALUE_FOUND: break;
     }
-    out_append(&payload, "", 1);
-    rdb_write_text(&payload, held.value);
+    mark = begin_payload(x->out);
+    rdb_write_text(x->out, held.value);
     value_release(&held);
-    reply_payload(x, &payload, PAYLOAD_STRING, NULL);
+    reply_payload(x, mark, PAYLOAD_STRING, NULL);
 }
 
 static void refuse_filter(struct exec *x)
@@ -236,7 +225,7 @@ void cmd_dump(struct exec *x, struct request *rq)
  */
 void corral_dump(struct exec *x, struct request *rq)
 {
-    struct out payload = {.limit = x->out->limit};
+    size_t mark = 0;
     struct extras extras = {.flags = 0};
     struct blob *blob = NULL;
     struct store_edit edit;
@@ -249,7 +238,6 @@ void corral_dump(struct exec *x, struct request *rq)
         return;
     }
     key = exec_key(x, rq, 2);
-    out_append(&payload, "", 1);
     store_edit_begin(x->store, x->local, &key, x->now, &edit);
     state = edit_exists(&edit) ? edit.state : ITEM_NEGATIVE;
     value = edit_value(&edit);
@@ -257,24 +245,25 @@ void corral_dump(struct exec *x, struct request *rq)
         extras.flags = edit.flags;
         store_edit_tags(&edit, &extras.tags);
     }
+    if (state_shows(state))
+        mark = begin_payload(x->out);
     if (state_shows(state) && (blob = edit.blob) != NULL)
         blob_pin(blob); /* a large value is copied after the shard is unlocked */
     else if (state_shows(state))
-        rdb_write_text(&payload, value);
+        rdb_write_text(x->out, value);
     store_edit_end(&edit);
     if (blob != NULL)
-        rdb_write_text(&payload, value);
+        rdb_write_text(x->out, value);
     blob_unpin(&blob);
 
     if (state_shows(state))
-        reply_payload(x, &payload, PAYLOAD_STRING, &extras);
+        reply_payload(x, mark, PAYLOAD_STRING, &extras);
     else if (state_is_collection(state))
         dump_collection(x, &key, value.len, &extras);
     else if (state_is_filter(state))
         refuse_filter(x);
     else
         reply_null(x);
-    out_free(&payload);
 }
 
 /* ---- RESTORE ---- */
@@ -289,34 +278,41 @@ struct restore {
     instant expires;
     enum value_kind kind;
     struct store_value value;
-    uint8_t *text;            /* the bytes of a string */
+    struct slice payload;
+    uint8_t *text;            /* the bytes of a string, unless they are a part of the payload */
     enum store_status status; /* the reason why the value could not be built */
-    struct writing w;
+    struct writing *w;
     struct building *building; /* for the kinds that have members */
+    struct pushing *pushing;   /* for a list */
 };
 
 static bool begin(void *arg, enum value_kind kind)
 {
-    static const enum collection_kind kinds[] = {
-        [VALUE_STRING] = COLLECTION_ANY, [VALUE_LIST] = COLLECTION_LIST,
-        [VALUE_SET] = COLLECTION_SET,    [VALUE_SORTED] = COLLECTION_SORTED,
-        [VALUE_HASH] = COLLECTION_HASH,  [VALUE_STREAM] = COLLECTION_STREAM};
+    static const enum collection_kind kinds[] = {[VALUE_LIST] = COLLECTION_LIST,
+                                                 [VALUE_SET] = COLLECTION_SET,
+                                                 [VALUE_SORTED] = COLLECTION_SORTED,
+                                                 [VALUE_HASH] = COLLECTION_HASH,
+                                                 [VALUE_STREAM] = COLLECTION_STREAM};
     struct restore *r = arg;
 
     r->kind = kind;
-    writing_begin_for(r->x, kinds[kind], &r->key, &r->w);
-    if (collection_is_kind((uint8_t)r->w.kind))
-        building_begin(r->building, &r->w);
+    if (kind == VALUE_STRING)
+        return true;
+    writing_begin_for(r->x, kinds[kind], &r->key, r->w);
+    if (collection_is_kind((uint8_t)r->w->kind))
+        building_begin(r->building, r->w);
+    else if (kind == VALUE_LIST)
+        pushing_begin(r->pushing, r->w);
     return true;
 }
 
 static bool put_member(struct restore *r, struct slice member, struct slice value, double moment)
 {
     building_add_until(r->building, member, value, moment);
-    return r->w.status == STORE_OK && !r->building->has_repeats;
+    return r->w->status == STORE_OK && !r->building->has_repeats;
 }
 
-static bool put_string(struct restore *r, struct slice text)
+static bool copy_string(struct restore *r, struct slice text)
 {
     if ((r->text = malloc(text.len + 1)) == NULL) {
         r->status = STORE_NO_SPACE;
@@ -324,6 +320,15 @@ static bool put_string(struct restore *r, struct slice text)
     }
     memcpy(r->text, text.data, text.len);
     r->value.head = (struct slice){r->text, text.len};
+    return true;
+}
+
+/* A text that was compressed or a number is only valid during this call. */
+static bool put_string(struct restore *r, struct slice text)
+{
+    if ((uintptr_t)text.data - (uintptr_t)r->payload.data >= r->payload.len)
+        return copy_string(r, text);
+    r->value.head = text;
     return true;
 }
 
@@ -348,18 +353,16 @@ static bool put(void *arg, const struct payload_member *m)
 {
     struct slice score = {(const uint8_t *)&m->score, sizeof m->score};
     struct restore *r = arg;
-    bool valid = false;
 
     switch (r->kind) {
     case VALUE_STRING: return put_string(r, m->name);
-    case VALUE_LIST: valid = elements_push(&r->w, LIST_RIGHT, m->name); break;
-    case VALUE_SET: valid = put_member(r, m->name, (struct slice){NULL, 0}, COLLECTION_NEVER); break;
-    case VALUE_SORTED: valid = put_member(r, m->name, score, COLLECTION_NEVER); break;
-    case VALUE_HASH: valid = put_field(r, m); break;
+    case VALUE_LIST: return pushing_add(r->pushing, m->name);
+    case VALUE_SET: return put_member(r, m->name, (struct slice){NULL, 0}, COLLECTION_NEVER);
+    case VALUE_SORTED: return put_member(r, m->name, score, COLLECTION_NEVER);
+    case VALUE_HASH: return put_field(r, m);
     case VALUE_STREAM: break;
     }
-    r->status = r->w.status;
-    return valid;
+    return false;
 }
 
 static bool read_filter(struct restore *r, struct slice payload)
@@ -368,26 +371,47 @@ static bool read_filter(struct restore *r, struct slice payload)
 
     r->kind = VALUE_STRING;
     r->value.state = ITEM_FILTER;
-    return put_string(r, (struct slice){payload.data + 1, len}) &&
+    return copy_string(r, (struct slice){payload.data + 1, len}) &&
            (bloom_is_valid(r->text, len) || quotient_is_valid(r->text, len));
+}
+
+static bool read_members(struct restore *r)
+{
+    return payload_read(r->payload, &(struct payload_sink){.arg = r, .begin = begin, .put = put});
+}
+
+/* This needs much of the stack, and each page of it is probed. So it is not inlined. */
+[[gnu::noinline]] static bool read_collection(struct restore *r)
+{
+    struct building building;
+    struct pushing pushing;
+    bool valid;
+
+    r->building = &building;
+    r->pushing = &pushing;
+    valid = read_members(r) && (r->kind == VALUE_LIST ? pushing_flush(&pushing) : building_end(&building));
+    r->building = NULL;
+    r->pushing = NULL;
+    return valid;
 }
 
 static bool read_payload(struct restore *r, struct slice payload)
 {
-    const struct payload_sink sink = {.arg = r, .begin = begin, .put = put};
     bool valid;
 
+    r->payload = payload;
     if (r->has_extras && payload_type(payload) == PAYLOAD_FILTER)
         return read_filter(r, payload);
+    if (payload_type(payload) == PAYLOAD_STRING)
+        return read_members(r);
     if (stream_payload_is(payload)) {
         begin(r, VALUE_STREAM);
-        valid = stream_payload_read(payload, &r->w);
+        valid = stream_payload_read(payload, r->w);
     } else {
-        valid = payload_read(payload, &sink) &&
-                (!collection_is_kind((uint8_t)r->w.kind) || building_end(r->building));
+        valid = read_collection(r);
     }
     if (r->status == STORE_OK)
-        r->status = r->w.status;
+        r->status = r->w->status;
     return valid;
 }
 
@@ -404,7 +428,7 @@ static bool build(struct restore *r, struct slice payload)
             reply_error(r->x, "ERR Bad data format");
         return false;
     }
-    if (r->kind == VALUE_STRING || writing_value(&r->w, &r->value) || r->ran_out)
+    if (r->kind == VALUE_STRING || writing_value(r->w, &r->value) || r->ran_out)
         return true;
     reply_error(r->x, "ERR Bad data format"); /* the collection is empty */
     return false;
@@ -510,8 +534,8 @@ static bool read_time(struct exec *x, struct slice word, struct restore *r)
 
 void cmd_restore(struct exec *x, struct request *rq)
 {
-    struct building building;
-    struct restore r = {.x = x, .key = exec_key(x, rq, 1), .w.made = NULL, .building = &building};
+    struct writing w;
+    struct restore r = {.x = x, .key = exec_key(x, rq, 1), .w = &w};
     struct store_peek found;
 
     if (!read_options(x, rq, &r))
@@ -525,8 +549,9 @@ void cmd_restore(struct exec *x, struct request *rq)
     if (x->worker != NULL && store_has_both_kinds(x->store) &&
         store_train_for_kept(x->store, store_keep_max(x->store)))
         x->worker->has_dictionary = true;
+    writing_begin(x, COLLECTION_ANY, r.key.hash, &w);
     if (build(&r, rq->argv[3]))
         store(&r);
-    writing_forget(&r.w);
+    writing_forget(&w);
     free(r.text);
 }

@@ -185,11 +185,14 @@ static bool read_own_moment(struct rdb_in *in, uint64_t *until_ms)
 static bool read_plain(const struct type *t, struct rdb_in *in, uint64_t first,
                        const struct payload_sink *sink)
 {
-    struct rdb_text name = {.owned = NULL}, value = {.owned = NULL};
     struct payload_member m = {.until_ms = 0};
-    bool valid = (t->moments != AFTER_FIRST || read_moment(in, first, &m.until_ms)) &&
-                 rdb_text_into(in, &name, &m.name);
+    struct rdb_text name, value; /* too long to fill them with zeros for each member */
+    bool valid;
 
+    name.owned = NULL;
+    value.owned = NULL;
+    valid = (t->moments != AFTER_FIRST || read_moment(in, first, &m.until_ms)) &&
+            rdb_text_into(in, &name, &m.name);
     if (valid && t->kind == VALUE_HASH)
         valid = rdb_text_into(in, &value, &m.value) &&
                 (t->moments != BY_THEMSELVES || read_own_moment(in, &m.until_ms));
@@ -205,10 +208,8 @@ static bool read_next(const struct type *t, struct rdb_in *in, uint64_t first,
                       const struct payload_sink *sink)
 {
     enum { IS_PLAIN = 1, IS_PACK = 2 };
-    uint64_t container = IS_PACK;
+    uint64_t container = t->form == PLAIN ? IS_PLAIN : IS_PACK;
 
-    if (t->form == PLAIN)
-        return read_plain(t, in, first, sink);
     if (t->form == PACKS_OR_PLAIN && !rdb_length(in, &container))
         return false;
     if (container == IS_PLAIN)

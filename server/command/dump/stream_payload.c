@@ -46,6 +46,8 @@ static void begin_pack(struct pack *p, const struct stream_walk *walk, uint32_t 
                        struct stream_names *names)
 {
     stream_walk_names(walk, names);
+    out_clear(&p->bytes, SIZE_MAX);
+    p->items = 0;
     out_append(&p->bytes, "      ", RDB_LISTPACK_HEAD);
     put_number(p, count);
     put_number(p, 0); /* number of removed entries */
@@ -76,13 +78,13 @@ static void put_entry(struct pack *p, struct stream_walk *walk, struct stream_id
 
 static void put_packs(struct out *to, const uint8_t *image)
 {
+    struct pack p = {.bytes = {.limit = to->limit}};
     struct stream_walk walk;
     bool more;
 
     rdb_write_length(to, stream_look(image)->chunks.len);
     stream_walk_begin(&walk, image, (struct stream_id){0, 0}, false);
     for (more = stream_walk_next(&walk); more && !to->failed;) {
-        struct pack p = {.bytes = {.limit = to->limit}};
         uint8_t id[STREAM_ID_BYTES], *end;
         struct stream_names names;
         uint32_t count = walk.left + 1;
@@ -99,8 +101,8 @@ static void put_packs(struct out *to, const uint8_t *image)
         rdb_write_text(to, (struct slice){p.bytes.data, p.bytes.len});
         to->failed = to->failed || p.bytes.failed;
         to->over = to->over || p.bytes.over;
-        out_free(&p.bytes);
     }
+    out_free(&p.bytes);
 }
 
 /* The pending entries of a group that are written. */
@@ -406,7 +408,7 @@ static bool read_group(struct rdb_in *in, uint8_t type, struct writing *w)
     times = *in;
     valid = valid && skip_pending(in, pending) && rdb_length(in, &consumers);
     while (valid && (g = stream_group_add(w->image, name.bytes)) == NULL)
-        valid = stream_grow(w, stream_wants(w->image, name.bytes.len + STREAM_GROUP_ROOM));
+        valid = stream_grow(w, stream_group_wants(w->image, name.bytes));
     if (valid) {
         stream_id_keep(g->last, last);
         g->read = halves_of(type == PAYLOAD_STREAM_5 ? stream_added_up_to(w->image, last) : read);

@@ -285,14 +285,12 @@ static enum store_status put_number(struct store_edit *edit, struct slice digits
 {
     static const uint8_t blanks[NUMBER_LEN_MAX] = {[0 ... NUMBER_LEN_MAX - 1] = ' '};
     bool in_place = digits.len <= store_edit_value(edit).len;
-    bool was_fetched = edit->fetched;
     struct store_value value = {
         .head = digits,
         .flags = edit->flags,
         .expires = edit->expires,
         .cas = cas_new,
     };
-    enum store_status status;
 
     if (in_place) {
         value.tail = (struct slice){blanks, store_edit_value(edit).len - digits.len};
@@ -300,8 +298,24 @@ static enum store_status put_number(struct store_edit *edit, struct slice digits
         value.herd = lease_orphaned(edit);
         value.key_binary = edit->key_binary;
     }
-    status = store_edit_put(edit, &value);
-    if (status == STORE_OK && in_place && was_fetched && edit->found)
+    return store_edit_put(edit, &value);
+}
+
+/* Returns true if the new number changes nothing but the bytes of the value, like INCR. */
+static bool only_digits_change(const struct store_edit *edit, struct slice digits, uint64_t cas_new)
+{
+    return digits.len == store_edit_value(edit).len && cas_new == 0 && edit->state == ITEM_LIVE &&
+           edit->herd.token == 0 && edit->herd.fill_ms == 0;
+}
+
+static enum store_status change_number(struct store_edit *edit, struct slice digits, uint64_t cas_new)
+{
+    bool stays_fetched = edit->fetched && digits.len <= store_edit_value(edit).len;
+    enum store_status status = only_digits_change(edit, digits, cas_new)
+                                   ? store_edit_replace(edit, digits, ITEM_LIVE)
+                                   : put_number(edit, digits, cas_new);
+
+    if (status == STORE_OK && stays_fetched && edit->found)
         store_edit_touch(edit);
     return status;
 }
@@ -317,7 +331,9 @@ enum memcache_sum memcache_add(struct store_edit *edit, bool up, uint64_t delta,
         return SUM_NOT_A_NUMBER;
     *result = sum_of(up, number, delta);
     len = u64_to_text(digits, *result);
-    return put_number(edit, (struct slice){digits, len}, cas_new) == STORE_OK ? SUM_DONE : SUM_NO_MEMORY;
+    while (len < store_edit_value(edit).len && len < sizeof digits) /* a shorter number keeps the length */
+        digits[len++] = ' ';
+    return change_number(edit, (struct slice){digits, len}, cas_new) == STORE_OK ? SUM_DONE : SUM_NO_MEMORY;
 }
 
 /* ---- expiry ---- */

@@ -67,7 +67,7 @@ bool member_join_nobody(struct group_member *m, struct writing *w, struct slice 
     if (!member_join(m, w, group, slice_of("")))
         return false;
     m->is_new = false;
-    m->serial = stream_group_released(w->image, m->group).next;
+    m->serial = stream_next_serial(w->image, m->group, m->consumer);
     return true;
 }
 
@@ -112,11 +112,7 @@ enum store_status member_close(struct group_member *m)
 
 const struct stream_group *stream_group_look(const uint8_t *image, struct slice name)
 {
-    const struct stream_group *g = NULL;
-
-    while ((g = stream_group_next(image, g)) != NULL && !slice_equals(stream_group_name(g), name))
-        ;
-    return g;
+    return stream_group_find((uint8_t *)(uintptr_t)image, name);
 }
 
 uint64_t stream_added_up_to(const uint8_t *image, struct stream_id id)

@@ -115,7 +115,7 @@ static void xgroup_create(struct exec *x, struct request *rq)
         return;
     }
     while ((g = stream_group_add(w.image, rq->argv[3])) == NULL)
-        if (!stream_grow(&w, stream_wants(w.image, rq->argv[3].len + STREAM_GROUP_ROOM)))
+        if (!stream_grow(&w, stream_group_wants(w.image, rq->argv[3])))
             break;
     if (g != NULL) {
         set_position(&w, g, id, c.read);
@@ -322,16 +322,17 @@ static bool read_pending(struct exec *x, const struct request *rq, struct pendin
 static void reply_pending(struct exec *x, uint8_t *image, const struct stream_group *g,
                           const struct pending_words *p)
 {
-    const struct stream_consumer *only =
-        p->consumer != NULL ? stream_consumer_find(image, g, *p->consumer) : NULL;
+    struct stream_consumer *only = p->consumer != NULL ? stream_consumer_find(image, g, *p->consumer) : NULL;
     struct stream_own_rows own = {}; /* a consumer that does not exist has no rows */
     struct stream_rows at = stream_rows_from(image, g, p->range[0]);
     size_t mark = reply_array_open(x);
     const struct stream_pending *row;
     int64_t count = 0;
 
-    if (only != NULL)
+    if (only != NULL) {
+        stream_own_rows_prepare(image, g, only);
         own = stream_own_rows_from(image, g, only, p->range[0]);
+    }
     while (count < p->count && (row = p->consumer != NULL ? stream_own_rows_next(image, g, &own)
                                                           : stream_rows_next(image, g, &at)) != NULL) {
         const struct stream_consumer *c = stream_consumer_at(image, g, row->consumer);

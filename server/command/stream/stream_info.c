@@ -89,7 +89,7 @@ static int64_t active_of(const struct stream_consumer *c)
 
 static void reply_full_group(struct exec *x, uint8_t *image, const struct stream_group *g, uint64_t most)
 {
-    uint32_t released = stream_group_released(image, g).count;
+    uint32_t released = stream_group_released(image, g);
     const struct stream_consumer *c = NULL;
 
     reply_map(x, 7 + (released > 0));

@@ -238,6 +238,7 @@ static void reply_history(struct exec *x, struct group_member *m, struct stream_
     uint64_t count = 0;
 
     if (stream_id_up(&id)) {
+        stream_own_rows_prepare(m->w->image, m->group, m->consumer);
         own = stream_own_rows_from(m->w->image, m->group, m->consumer, id);
         while (count < most && (row = stream_own_rows_next(m->w->image, m->group, &own)) != NULL) {
             if (stream_pending_is_released(m->w->image, m->group, row))

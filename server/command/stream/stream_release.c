@@ -97,6 +97,7 @@ static int64_t release(const struct request *rq, const struct release *r, struct
         w->changed = true;
         if (!member_release(m, id, times))
             break;
+        stream_note_next_serial(w->image, m->consumer, m->serial);
         g = m->group;
         released++;
     }

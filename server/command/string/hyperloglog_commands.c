@@ -134,7 +134,7 @@ static void count_one(struct exec *x, const struct key *key)
 
 static void count_several(struct exec *x, const struct request *rq)
 {
-    uint8_t registers[HLL_REGISTERS] = {0};
+    alignas(32) uint8_t registers[HLL_REGISTERS] = {0};
     bool ignored = false;
 
     for (uint32_t i = 1; i < rq->argc; i++) {
@@ -160,7 +160,7 @@ void cmd_pfcount(struct exec *x, struct request *rq)
  * writing. */
 void cmd_pfmerge(struct exec *x, struct request *rq)
 {
-    uint8_t registers[HLL_REGISTERS] = {0}, bytes[HLL_DENSE];
+    alignas(32) uint8_t registers[HLL_REGISTERS] = {0}, bytes[HLL_DENSE];
     struct key target = exec_key(x, rq, 1);
     enum store_status status;
     struct store_edit edit;

@@ -241,7 +241,7 @@ void cmd_mset(struct exec *x, struct request *rq)
 
     if (rq->argc % 2 == 0) {
         reply_wrong_arity(x, "mset");
-    } else if (rq->argc == 3) {
+    } else if (rq->argc == 3 && !exec_has_locks(x)) { /* with locks, it may be a part that must not fail */
         set_values(x, rq);
     } else if (!admission_needs_to_be_alone(x, rq)) {
         if (!command_begin_group(x, rq, 2, &began))

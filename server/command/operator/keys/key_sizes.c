@@ -21,10 +21,10 @@ struct survey {
     } large[STORE_DATABASES_MAX];
     /* One large item is chosen for each `step` bytes. */
     uint64_t step, until_next;
+    size_t chosen_len, sample_len;
+    /* The arrays come last, because they are too long to fill them with zeros. */
     struct large_item chosen[LARGE_SAMPLE];
-    size_t chosen_len;
     struct key_group sample[SMALL_SAMPLE + LARGE_SAMPLE];
-    size_t sample_len;
 };
 
 static struct key_group row_of(const struct store *store, const struct scan_item *item)
@@ -194,20 +194,22 @@ static void sample_small(struct survey *s, uint64_t random)
 
 bool key_sizes_find(struct key_sizes *out, struct store *store, uint64_t random, instant now)
 {
-    struct survey *s = calloc(1, sizeof *s);
+    struct survey *s = malloc(sizeof *s);
     bool ok;
     VISITS_ARE_FREE(); /* the samples have a fixed size */
 
     *out = (struct key_sizes){0};
     if (s == NULL)
         return false;
+    memset(s, 0, offsetof(struct survey, chosen));
     s->store = store;
     s->now = now;
     store_db_usage(store, s->usage);
     store_each_large(store, count_large, s);
     sample_small(s, random);
     sample_large(s, random);
-    ok = list_largest(s, out) && (out->prefixes = calloc(s->sample_len + 1, sizeof *out->prefixes)) != NULL;
+    ok =
+        list_largest(s, out) && (out->prefixes = malloc((s->sample_len + 1) * sizeof *out->prefixes)) != NULL;
     if (ok)
         out->prefixes_len = key_groups_make(s->sample, s->sample_len, out->prefixes);
     free(s);

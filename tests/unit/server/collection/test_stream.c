@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
-#include "server/collection/stream_group.h"
+#include "server/collection/stream_inside.h"
 
 enum { ENTRIES_MAX = 3000, ROOM = 8 << 20, PAIRS_MAX = 4, TEXT_MAX = 5000, CONSUMERS = 5 };
 
@@ -300,9 +300,9 @@ static void begin(uint64_t seed)
     image = malloc(ROOM);
     stream_make(image);
     while ((g = stream_group_add(image, slice_of("group"))) == NULL)
-        grow(stream_wants(image, STREAM_GROUP_ROOM + 5));
+        grow(stream_group_wants(image, slice_of("group")));
     while (stream_group_add(image, slice_of("before")) == NULL)
-        grow(stream_wants(image, STREAM_GROUP_ROOM + 6));
+        grow(stream_group_wants(image, slice_of("before")));
 }
 
 static void end(void)
@@ -447,6 +447,44 @@ static void each_of_many_consumers_is_found(void **state)
     end();
 }
 
+static void each_of_many_groups_is_found(void **state)
+{
+    enum { NAMES = 80 };
+    bool exists[NAMES] = {};
+
+    (void)state;
+    begin(1);
+    for (unsigned i = 0; i < 20000; i++) {
+        uint32_t number = roll(NAMES), wanted = i / 1000 % 2 == 0 ? NAMES : 5;
+        uint8_t text[20];
+        struct slice name = {text, number == 0 ? 0 : u64_to_text(text, number)};
+        struct stream_group *g = stream_group_find(image, name);
+
+        assert_int_equal(g != NULL, exists[number]);
+        if (g != NULL) {
+            assert_true(slice_equals(stream_group_name(g), name));
+            stream_group_remove(image, g);
+        }
+        exists[number] = g == NULL && number < wanted;
+        while (exists[number] && stream_group_add(image, name) == NULL)
+            grow(stream_group_wants(image, name));
+        if (roll(100) == 0) {
+            stream_head(image)->group_index = (uint32_t)rng; /* padding in older versions */
+            move_on();
+        }
+        assert_true(stream_look(image)->groups_len <= STREAM_GROUPS_FEW ||
+                    stream_look(image)->group_index != 0);
+        stream_check(image);
+    }
+    end();
+}
+
+static void give_to(uint64_t ms, int to)
+{
+    while (stream_pending_give(image, group(), (struct stream_id){ms, 0}, consumer(to)) == NULL)
+        grow(stream_pending_wants(image, group()));
+}
+
 static void assert_own_rows(const struct stream_consumer *c, struct stream_id from)
 {
     struct stream_own_rows own = stream_own_rows_from(image, group(), c, from);
@@ -467,18 +505,77 @@ static void a_consumer_finds_its_few_entries_among_many(void **state)
         begin(seed * UINT64_C(0x9e3779b97f4a7c15));
         for (int i = 0; i < CONSUMERS; i++)
             consumer(i);
-        for (uint64_t ms = 1; ms <= ROWS; ms++) {
-            int to = roll(200) == 0 ? (int)roll(CONSUMERS) : 0;
-
-            while (stream_pending_give(image, group(), (struct stream_id){ms, 0}, consumer(to)) == NULL)
-                grow(stream_pending_wants(image, group()));
-        }
+        for (uint64_t ms = 1; ms <= ROWS; ms++)
+            give_to(ms, roll(200) == 0 ? (int)roll(CONSUMERS) : 0);
         for (int i = 0; i < CONSUMERS; i++) {
             assert_own_rows(consumer(i), (struct stream_id){0, 0});
             assert_own_rows(consumer(i), (struct stream_id){roll(ROWS + 10), 0});
         }
         end();
     }
+}
+
+static uint32_t first_piece_searched(int number)
+{
+    return stream_own_rows_from(image, group(), consumer(number), (struct stream_id){0, 0}).at.piece;
+}
+
+static void a_consumer_skips_the_older_entries_of_others(void **state)
+{
+    enum { ROWS = 10 * STREAM_ROWS_MAX };
+
+    (void)state;
+    begin(1);
+    for (uint64_t i = 0; i < ROWS; i++)
+        give_to(i + 1, i < ROWS / 2 ? 0 : 1);
+    assert_int_equal(first_piece_searched(1), 5);
+    give_to(1, 1);
+    assert_own_rows(consumer(1), (struct stream_id){0, 0});
+    give_to(1, 0);
+    move_on();
+    assert_own_rows(consumer(1), (struct stream_id){0, 0});
+    stream_own_rows_prepare(image, group(), consumer(1));
+    assert_int_equal(first_piece_searched(1), 5);
+
+    /* older versions have no room for hints */
+    heap_resize(image, &stream_head(image)->heap, (uint32_t)((uint8_t *)consumer(1) - image) - HEAP_OVERHEAD,
+                sizeof(struct stream_consumer) + consumer(1)->name_len);
+    move_on();
+    give_to(2, 1);
+    stream_own_rows_prepare(image, group(), consumer(1));
+    assert_own_rows(consumer(1), (struct stream_id){0, 0});
+    stream_check(image);
+    end();
+}
+
+static struct stream_consumer *nameless(void)
+{
+    return stream_consumer_find(image, group(), slice_of(""));
+}
+
+static void release(uint64_t ms, uint64_t serial)
+{
+    struct stream_pending *row;
+
+    while ((row = stream_pending_give(image, group(), (struct stream_id){ms, 0}, nameless())) == NULL)
+        grow(stream_pending_wants(image, group()));
+    row->delivered = halves_of(serial);
+}
+
+static void the_next_serial_number_is_the_highest(void **state)
+{
+    (void)state;
+    begin(1);
+    while (stream_consumer_add(image, group(), slice_of("")) == NULL)
+        grow(stream_consumer_wants(image, group(), slice_of("")));
+    release(1, 0);
+    stream_note_next_serial(image, nameless(), 1);
+    release(2, 7); /* as a journal does it, which notes nothing */
+    assert_int_equal(stream_next_serial(image, group(), nameless()), 8);
+    stream_note_next_serial(image, nameless(), 8);
+    move_on();
+    assert_int_equal(stream_next_serial(image, group(), nameless()), 8);
+    end();
 }
 
 int main(void)
@@ -490,6 +587,9 @@ int main(void)
         cmocka_unit_test(a_short_stream_of_constant_length_is_rarely_copied),
         cmocka_unit_test(each_of_many_consumers_is_found),
         cmocka_unit_test(a_consumer_finds_its_few_entries_among_many),
+        cmocka_unit_test(each_of_many_groups_is_found),
+        cmocka_unit_test(a_consumer_skips_the_older_entries_of_others),
+        cmocka_unit_test(the_next_serial_number_is_the_highest),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

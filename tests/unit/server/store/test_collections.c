@@ -176,11 +176,27 @@ static void a_growing_collection_evicts_others(void **state)
     rig_free(&r);
 }
 
+static void a_collection_can_grow_while_the_policy_changes(void **state)
+{
+    struct store_edit edit;
+    struct rig r;
+
+    (void)state;
+    rig_new(&r, 64 * MIB, "s3fifo");
+    assert_int_equal(put(&r, "k", 8200, ITEM_COLLECTION), STORE_OK);
+    assert_true(store_set_policy(r.store, EVICT_ALLKEYS, evict_type_find("arc")));
+    open_at(&r, "k", &edit);
+    assert_int_equal(store_edit_resize(&edit, 10000, 10000), STORE_OK);
+    store_edit_end(&edit);
+    rig_free(&r);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_length_of_a_collection_decides_where_it_is_stored),
         cmocka_unit_test(a_collection_can_grow_and_shrink),
+        cmocka_unit_test(a_collection_can_grow_while_the_policy_changes),
         cmocka_unit_test(a_growing_collection_evicts_others)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <cmocka.h>
 
+#include "server/store/blob.h"
 #include "server/store/store.h"
 
 enum { MIB = 1 << 20, ITEM_MAX = 4 * MIB, SMALL = 1000, LARGE = 300000 };
@@ -20,12 +21,12 @@ struct rig {
     instant now;
 };
 
-static struct rig rig_new(uint64_t memory, const char *policy)
+static struct rig rig_with_segments(uint64_t memory, const char *policy, uint32_t segment_bytes)
 {
     struct store_config config = {.memory_max = memory,
                                   .item_max = ITEM_MAX,
                                   .workers = 1,
-                                  .segment_bytes = 256 * 1024,
+                                  .segment_bytes = segment_bytes,
                                   .scope = policy != NULL ? EVICT_ALLKEYS : EVICT_NOTHING,
                                   .policy = policy != NULL ? evict_type_find(policy) : NULL,
                                   .seed = 7};
@@ -38,6 +39,11 @@ static struct rig rig_new(uint64_t memory, const char *policy)
     assert_non_null(r.local);
     r.key = store_key(r.store, slice_of("key"));
     return r;
+}
+
+static struct rig rig_new(uint64_t memory, const char *policy)
+{
+    return rig_with_segments(memory, policy, 256 * 1024);
 }
 
 static void rig_free(struct rig *r)
@@ -206,6 +212,94 @@ static void growing_in_small_steps_copies_rarely(void **state)
     rig_free(&r);
 }
 
+/* The segments are used more than once, so the gaps have held other bytes before. */
+static void a_value_that_grows_in_the_log_is_copied_rarely(void **state)
+{
+    enum { STEP = 10, LONG = 30000 };
+    struct rig r = rig_new(64 * MIB, "adaptive");
+    unsigned copies = 0;
+
+    (void)state;
+    for (size_t len = SMALL; len < LONG; len += SMALL)
+        store_value(&r, len, 0, (instant){0});
+    store_edit_drop(begin(&r));
+    store_edit_end(&r.edit);
+    store_value(&r, SMALL, 0, (instant){0});
+    for (size_t len = SMALL; len < LONG; len += STEP) {
+        const uint8_t *at = store_edit_value(begin(&r)).data;
+
+        assert_int_equal(store_edit_write(&r.edit, len + STEP - 1, slice_of("w")), STORE_OK);
+        assert_int_equal(store_edit_value(&r.edit).len, len + STEP);
+        assert_memory_equal(store_edit_value(&r.edit).data + len, "\0\0\0\0\0\0\0\0\0w", STEP);
+        copies += store_edit_value(&r.edit).data != at;
+        store_edit_end(&r.edit);
+    }
+    assert_in_range(copies, 1, 40);
+    rig_free(&r);
+}
+
+/* Like a value that stays in the buffer of its request, this one does not begin with its blob. */
+static void a_large_value_grows_into_the_rounding_of_its_blob(void **state)
+{
+    enum { AT = 30 };
+    struct rig r = rig_new(64 * MIB, "adaptive");
+    struct blob *blob = blob_new(AT + LARGE);
+    struct store_value v = {.head = {memset(blob->data + AT, 'v', LARGE), LARGE}, .backing = blob};
+    size_t len = blob_room(blob) - AT;
+
+    (void)state;
+    assert_int_equal(store_edit_put(begin(&r), &v), STORE_OK);
+    blob_unpin(&blob);
+    for (size_t at = LARGE; at < 2 * LARGE; at++) {
+        assert_int_equal(store_edit_write(&r.edit, at, slice_of("v")), STORE_OK);
+        assert_true(at >= len || store_edit_value(&r.edit).data == v.head.data);
+    }
+    assert_true(slice_equals(store_edit_value(&r.edit), bytes_of('v', 2 * LARGE)));
+    store_edit_end(&r.edit);
+    rig_free(&r);
+}
+
+static void a_large_value_that_grows_evicts_only_others(void **state)
+{
+    enum { STEP = 50000, MOST = 3 * MIB };
+    struct rig r = rig_new(8 * MIB, "fifo");
+    struct key first = r.key;
+
+    (void)state;
+    store_value(&r, LARGE, 0, (instant){0});
+    for (unsigned i = 0; i < 15; i++) {
+        r.key = store_key(r.store, (struct slice){(const uint8_t *)&i, sizeof i});
+        store_value(&r, LARGE, 0, (instant){0});
+    }
+    r.key = first;
+    for (size_t len = LARGE; len < MOST; len += STEP) {
+        assert_int_equal(write_byte(&r, len, 'v', STEP), STORE_OK);
+        assert_true(slice_equals(store_edit_value(begin(&r)), bytes_of('v', len + STEP)));
+        store_edit_end(&r.edit);
+        store_check(r.store);
+    }
+    rig_free(&r);
+}
+
+static void a_value_that_outgrows_the_log_leaves_it_despite_room_behind_it(void **state)
+{
+    enum { LONG = 120000, MORE = 20000 };
+    struct rig r = rig_with_segments(256 * MIB, "lru", MIB);
+    struct key first = r.key;
+
+    (void)state;
+    store_value(&r, LONG, 0, (instant){0});
+    r.key = store_key(r.store, slice_of("neighbour"));
+    store_value(&r, LONG, 0, (instant){0});
+    store_edit_drop(begin(&r));
+    store_edit_end(&r.edit);
+    r.key = first;
+    assert_int_equal(write_byte(&r, LONG, 'v', MORE), STORE_OK);
+    assert_true(slice_equals(store_edit_value(begin(&r)), bytes_of('v', LONG + MORE)));
+    store_edit_end(&r.edit);
+    rig_free(&r);
+}
+
 static void a_refusal_changes_nothing(void **state)
 {
     struct rig r = rig_new(4 * MIB, NULL);
@@ -294,6 +388,28 @@ static void random_writes_agree_with_an_array(void **state)
     rig_free(&r);
 }
 
+/* With so many keys, every slot of a bucket is used. The last one has its bit in another place. */
+static void a_value_is_fetched_only_from_its_last_write_on(void **state)
+{
+    enum { KEYS = 2000 };
+    struct rig r = rig_new(64 * MIB, "lru");
+    struct store_peek peek;
+
+    (void)state;
+    for (uint32_t number = 0; number < KEYS; number++) {
+        r.key = store_key(r.store, (struct slice){(const uint8_t *)&number, sizeof number});
+        assert_int_equal(write_byte(&r, 0, 'a', 10), STORE_OK);
+        store_peek(r.store, r.local, &r.key, r.now, true, &peek);
+        assert_false(peek.fetched);
+        store_peek(r.store, r.local, &r.key, r.now, true, &peek);
+        assert_true(peek.fetched);
+        assert_int_equal(write_byte(&r, 0, 'b', 10), STORE_OK);
+        store_peek(r.store, r.local, &r.key, r.now, true, &peek);
+        assert_false(peek.fetched);
+    }
+    rig_free(&r);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -303,9 +419,14 @@ int main(void)
         cmocka_unit_test(a_value_up_to_its_first_length_stays_where_it_is),
         cmocka_unit_test(readers_of_a_large_value_keep_the_old_bytes),
         cmocka_unit_test(growing_in_small_steps_copies_rarely),
+        cmocka_unit_test(a_value_that_grows_in_the_log_is_copied_rarely),
+        cmocka_unit_test(a_large_value_grows_into_the_rounding_of_its_blob),
+        cmocka_unit_test(a_large_value_that_grows_evicts_only_others),
+        cmocka_unit_test(a_value_that_outgrows_the_log_leaves_it_despite_room_behind_it),
         cmocka_unit_test(a_refusal_changes_nothing),
         cmocka_unit_test(observers_are_told_about_each_write),
         cmocka_unit_test(random_writes_agree_with_an_array),
+        cmocka_unit_test(a_value_is_fetched_only_from_its_last_write_on),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
