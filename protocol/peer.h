@@ -12,7 +12,7 @@
  *          in its ANSWER: the time of the same clock when the answer was written
  *          in a PARKED: how long the request may have to wait; all bits are set if this is unknown
  *   epoch  of the sender's view of the cluster, in the lower 7 bytes. In an ANSWER, the highest byte is enum
- *          peer_knows, and in a REQUEST enum peer_marks.
+ *          peer_knows, and in a REQUEST enum peer_marks. With `has_locks`, enum peer_lock replaces the epoch.
  *
  * The body of each kind:
  *
@@ -20,7 +20,7 @@
  *   TRANSACTION  for each part: 4 length   the body of a REQUEST
  *   BUNDLE       the same
  *   ANSWER       1 status, then the reply in the form that the client gets. After PEER_NOT_MINE, one more
- *                byte (PEER_CUT_OFF) says that this may last. With PEER_OK_READS,
+ *                byte (PEER_CUT_OFF or PEER_BLOCKED) says that this may last. With PEER_OK_READS,
  *                a list follows the reply. For each key: 4 length   name. At the end: 4 length of the list
  *   ANSWER to a BUNDLE   1 status, then for each request: 4 length   1 status   the reply. After PEER_ALONE,
  *                the byte PEER_BORROWED says that the joint node has the key
@@ -139,7 +139,19 @@ enum peer_marks {
     PEER_GUARDED = 128,
 };
 
-enum { PEER_CUT_OFF = 1 /* see ANSWER. Any other value means the same */ };
+/* Which locks a request has; server/nodes/remote/locks/locking.h. A guard takes the place of this. */
+enum peer_lock : uint64_t {
+    PEER_LOCK_TOKEN = (UINT64_C(1) << 53) - 1, /* mask */
+    PEER_LOCK_ENDS = UINT64_C(1) << 53, /* this is the node's whole share, so it frees the keys afterwards */
+    /* Mask: what happens if the locks have ended when the frame arrives. 0: it is executed without them. */
+    PEER_LOCK_TERMS = UINT64_C(3) << 54,
+    PEER_LOCK_RESTARTS = UINT64_C(1) << 54, /* it counts as late */
+    PEER_LOCK_NEEDED = UINT64_C(2) << 54,   /* it gets an error */
+    PEER_LOCK_REPEATS = UINT64_C(3) << 54,  /* the same, and also if PEER_LOCK_ENDS has come before */
+};
+
+/* See ANSWER. Unknown values count as PEER_CUT_OFF. */
+enum { PEER_CUT_OFF = 1, PEER_BLOCKED /* the request has waited for a lock that waits for a failed node */ };
 enum { PEER_BORROWED = 1 /* see ANSWER to a BUNDLE */ };
 
 enum peer_status {

@@ -44,6 +44,7 @@
 #include "server/nodes/remote/news/protection_news.h"
 #include "server/nodes/remote/news/rule_news.h"
 #include "server/nodes/remote/link/link.h"
+#include "server/nodes/remote/locks/lock_watch.h"
 #include "server/request/parse.h"
 #include "server/script/script.h"
 #include "server/sentinel/sentinel.h"
@@ -352,6 +353,7 @@ static void worker_tick(struct worker *w)
     move_tick(w);
     if (w->links != NULL)
         links_tick(w->links);
+    lock_watch(w);
     if (w->index != 0) {
         listeners_stand_in(w);
     } else {

@@ -3,7 +3,7 @@ import re
 import struct
 import sys
 import time
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -11,7 +11,7 @@ sys.path.insert(1, str(Path(__file__).resolve().parents[2] / "tests"))
 from lib import resp  # noqa: E402
 from lib.client import Client, Connection  # noqa: E402
 from lib.process import Process  # noqa: E402
-from lib.servers import Corral, Memcached, Redis  # noqa: E402
+from lib.servers import Cluster, Corral, Memcached, Redis  # noqa: E402
 
 Requests = Any  # encoded bytes, a tuple with the words of a request, or a list of these
 BUFFER = memoryview(bytearray(1 << 22))
@@ -88,8 +88,11 @@ class Link(Connection):
 
 
 class Target:
-    def __init__(self, name: str, process: Process, is_peer: bool) -> None:
-        self.name, self.process, self.is_peer = name, process.start(), is_peer
+    """Clients connect to the first of the running processes."""
+
+    def __init__(self, name: str, processes: Sequence[Process], is_peer: bool) -> None:
+        self.name, self.processes, self.is_peer = name, processes, is_peer
+        self.process = process = processes[0]
         attributes = {"resp": "port", "text": "memcache_port", "binary": "memcache_port"}
         self.ports = {protocol: getattr(process, port) for protocol, port in attributes.items() if hasattr(process, port)}
         self.links = {protocol: self.connect(protocol) for protocol in self.ports}
@@ -106,7 +109,7 @@ class Target:
         return Client(self.ports["resp"])
 
     def cpu_seconds(self) -> float:
-        return time.clock_gettime(~self.process.pid << 3 | 2)  # the id that clock_getcpuclockid() would return
+        return sum(time.clock_gettime(~each.pid << 3 | 2) for each in self.processes)  # as clock_getcpuclockid() would
 
     def info(self, section: str, field: str) -> int:
         found = re.search(rb"\n%s:(\d+)" % field.encode(), self.link.ask(("INFO", section)))
@@ -117,9 +120,12 @@ class Target:
         return self.info("stats", "total_error_replies") if "resp" in self.links else 0
 
 
-def start(name: str, program: str) -> Target:
+def start(name: str, program: str, nodes: int = 1) -> Target:
+    """A peer is always a single server."""
     if name == "memcached":
-        return Target(name, Memcached("-m", 4096, "-I", "4m", "-R", 1000, program=program), True)
+        return Target(name, [Memcached("-m", 4096, "-I", "4m", "-R", 1000, program=program).start()], True)
     if name in ("Redis", "Valkey"):
-        return Target(name, Redis(program=program), True)
-    return Target(name, Corral("--maxmemory", "4gb", program=program), False)
+        return Target(name, [Redis(program=program).start()], True)
+    if nodes > 1:
+        return Target(name, Cluster(nodes, "--maxmemory", "4gb", program=program).start().nodes, False)
+    return Target(name, [Corral("--maxmemory", "4gb", program=program).start()], False)

@@ -18,6 +18,12 @@ struct user {
     _Atomic uint32_t late_revocations; /* see users_replace() */
 };
 
+/* If memory was short, a user has no line. A bare name grants nothing. */
+static inline const char *user_line(const struct user *user)
+{
+    return user->line != NULL ? user->line : "?";
+}
+
 struct users {
     const struct catalogue *catalogue;
     bool all_channels; /* new users may use all channels: acl-pubsub-default */

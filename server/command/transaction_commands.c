@@ -148,7 +148,9 @@ static void free_until(struct queued **first, const struct queued *end)
  * freed. If the client has turned replies off, it does not get the beginning of the array either. */
 static bool run_queue(struct exec *x, struct queued *first, uint32_t len, bool refused)
 {
-    struct progress progress = {.refused = refused, .reply_at = x->out->len + x->out->pinned_bytes};
+    struct progress progress = {.admission.begun = admission_is_granted(x),
+                                .refused = refused,
+                                .reply_at = x->out->len + x->out->pinned_bytes};
     struct undo **undo = &x->session->transaction->undo;
 
     if (x->session->replies != REPLY_OFF)

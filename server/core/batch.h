@@ -22,10 +22,27 @@ struct asked {
     struct session *link;      /* the connection from which the request came */
     uint64_t node;             /* a number that identifies the other node */
     struct delete_guard guard; /* only with PEER_GUARDED */
+    uint64_t lock;             /* with header.has_locks: enum peer_lock, or 0 if a guard hides it */
+    bool has_all_locks;        /* ... and these cover its keys, so it need not look at other locks */
+    bool lacks_lock;           /* it must be refused; see enum peer_lock */
+    bool frees_keys;           /* see PEER_LOCK_ENDS */
+    bool is_blocked;           /* with PEER_NOT_MINE: see PEER_BLOCKED */
     unsigned parts;            /* number of requests in its frame; 0 if it is not the first of them */
     bool has_waited;           /* the other node knows that the request waits, and allows it more time */
     bool is_queued; /* its answer is not in the output of the batch, but waits in a buffer of the link */
 };
+
+/* Returns true if the keys of the current request are locked for it; nodes/remote/locks/locking.h. */
+static inline bool exec_has_locks(const struct exec *x)
+{
+    return x->session->has_locks || (x->asked != NULL && x->asked->header.has_locks);
+}
+
+/* Returns true if these locks are sure to cover its keys. They may not if a node has failed. */
+static inline bool exec_has_all_locks(const struct exec *x)
+{
+    return x->session->has_all_locks || (x->asked != NULL && x->asked->has_all_locks);
+}
 
 union dispatch_parser {
     struct resp_parser resp;

@@ -130,7 +130,8 @@ struct command {
     /* It adds to a list, stream or sorted set. Other clients may take this as a sign that the client's
      * earlier writes are done; see request/round.h. */
     bool pushes;
-    bool trims; /* it removes a range of a list, stream or sorted set */
+    bool trims;   /* it pops from a list, stream or sorted set, or removes a range of one */
+    bool removes; /* it removes the named members of such a key. Unlike a trim, this may release a lock */
     enum command_asks asks;
     enum command_writes writes;
     /* Returns the flags for these arguments. */
@@ -166,7 +167,7 @@ static inline bool command_is_script(const struct command *command)
 /* Returns true for the writes with which clients limit the length or the lifetime of a key. */
 static inline bool command_limits_key(const struct command *command)
 {
-    return command->trims || command->writes == WRITES_TIME;
+    return command->trims || command->removes || command->writes == WRITES_TIME;
 }
 
 /* Returns true for commands that concern all nodes of a cluster, for example KEYS. */

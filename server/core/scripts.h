@@ -74,4 +74,7 @@ enum kill_verdict { KILL_DONE, KILL_NONE, KILL_HAS_WRITTEN };
 enum kill_verdict scripts_kill(struct server *server);
 bool scripts_is_killed(const struct server *server);
 
+#define SCRIPTS_BUSY_ERROR                                                                                   \
+    "BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE."
+
 #endif

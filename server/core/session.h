@@ -221,6 +221,8 @@ struct session {
     bool forwarded_lease; /* another node may have granted one; see calls_client_gone() */
     uint32_t asked_nodes; /* a bit for each node that got its requests; several nodes may share one */
     uint32_t pushed_key;  /* low bits of the hash of the last key that a round pushed to; request/round.h */
+    /* How many requests it has sent by rule 9 of request/round.h since one was left out. */
+    uint16_t whole_requests;
     struct waiter waiter; /* the place in the queue for a key that another client fills; herd.h */
     /* The keys for which its first request waits, for example BLPOP; blocked_pops.h */
     struct blocked_pop *pop;
@@ -256,6 +258,7 @@ struct session {
     struct locking *locking; /* with HOLDS_LOCKS */
     uint64_t unlocked_until; /* its pipeline does not try to lock the requests before this position again */
     bool has_locks;          /* the span has got its locks, and has not returned them */
+    bool has_all_locks;      /* ... including those for this node's keys, and the routes have not changed */
     bool was_fresh;          /* with HOLDS_LOCK_TURN: the request had not waited before */
     /* Its last delete or EXEC that needed a plan; remote/ask/late_delete.h */
     struct current_delete {

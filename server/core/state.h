@@ -394,6 +394,7 @@ struct worker {
     struct post_box outbox;
     struct worker_receipts receipts;
     struct tracking_peer *tracking_peers; /* push/tracking_peers.h */
+    uint64_t vanished_peers;              /* peer_streams_vanished() when it last closed its listeners */
     /* Messages taken from the inbox and not delivered completely; push.c owns this field and the next two. */
     struct post_box opening;
     uint32_t opening_at; /* how many recipients of the first message in `opening` already have it */

@@ -126,8 +126,8 @@ static void apply_rule(const struct exec *x, const struct known *k, int64_t leas
                       by->backs_off ? min_i64(min_lease_ms(k->rule, &k->fill_profile), by->longest.ms) : 0);
 }
 
-struct fetching_by known_fetch(struct exec *x, const struct key *key, const struct store_tags *tags,
-                               const struct known *k)
+void known_fetch_at(struct exec *x, const struct key *key, const struct store_tags *tags,
+                    const struct known *k, instant now, struct fetching_by *by)
 {
     const struct herd_rule *rule = k->rule;
     const struct fill_profile *fill_profile = &k->fill_profile;
@@ -137,38 +137,46 @@ struct fetching_by known_fetch(struct exec *x, const struct key *key, const stru
 
     if (brief < LATE_UNKNOWN_MS && (!fill_profile->filled || fill_profile->took_ms == 0))
         brief = LATE_UNKNOWN_MS;
-    struct fetching_by by = {.key = key->hash,
-                             .name = known_name(x, key),
-                             .db = key->db,
-                             .tagged = tags != NULL && tags->len > 0,
-                             .client = places_owner(x),
-                             .drops = store_last_drop(x->store),
-                             .dropped = store_last_drop_of(x->store, key, tags),
-                             .store = x->store,
-                             .transaction = known_transaction(x),
-                             /* On a busy machine, this turn may have begun long ago. Then a value would seem
-                              * to come as soon as it was missed. */
-                             .now = clock_steady(),
-                             .first = FIRST,
-                             .late = {brief},
-                             .brief = {brief},
-                             .lost_after = {MAX(LOST_MIN_MS, MIN(lease * FETCHING_LOST_AFTER, longest_ms))},
-                             .longest = {longest_ms},
-                             .took = {fill_profile->measured ? fill_profile->took_ms : 0},
-                             .teaches = !fill_profile->busy,
-                             .max_wait = {known_max_wait_ms(x, rule)},
-                             .waits = x->session->waiter.joined,
-                             .began = x->session->parked_first,
-                             .looks_twice = fill_profile->looks_twice};
+    *by = (struct fetching_by){.key = key->hash,
+                               .name = known_name(x, key),
+                               .db = key->db,
+                               .tagged = tags != NULL && tags->len > 0,
+                               .client = places_owner(x),
+                               .drops = store_last_drop(x->store),
+                               .dropped = store_last_drop_of(x->store, key, tags),
+                               .store = x->store,
+                               .transaction = known_transaction(x),
+                               .now = now,
+                               .first = FIRST,
+                               .late = {brief},
+                               .brief = {brief},
+                               .lost_after = {MAX(LOST_MIN_MS, MIN(lease * FETCHING_LOST_AFTER, longest_ms))},
+                               .longest = {longest_ms},
+                               .took = {fill_profile->measured ? fill_profile->took_ms : 0},
+                               .teaches = !fill_profile->busy,
+                               .max_wait = {known_max_wait_ms(x, rule)},
+                               .waits = x->session->waiter.joined,
+                               .began = x->session->parked_first,
+                               .looks_twice = fill_profile->looks_twice};
 
-    by.tracks_slow = rule != NULL || by.dropped != 0;
+    by->tracks_slow = rule != NULL || by->dropped != 0;
     if (store_followed(x->store) != NULL)
-        by.limited = followed_has(store_followed(x->store), key->db, key_slice(key));
-    if (rule != NULL || by.limited) {
-        by.copies = by.one = true;
-        by.first = 1;
+        by->limited = followed_has(store_followed(x->store), key->db, key_slice(key));
+    if (rule != NULL || by->limited) {
+        by->copies = by->one = true;
+        by->first = 1;
     }
     if (rule != NULL)
-        apply_rule(x, k, lease, &by);
+        apply_rule(x, k, lease, by);
+}
+
+struct fetching_by known_fetch(struct exec *x, const struct key *key, const struct store_tags *tags,
+                               const struct known *k)
+{
+    struct fetching_by by;
+
+    /* On a busy machine, this turn may have begun long ago. Then a value would seem to come as soon as it was
+     * missed. */
+    known_fetch_at(x, key, tags, k, clock_steady(), &by);
     return by;
 }

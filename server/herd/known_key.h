@@ -27,6 +27,10 @@ int64_t known_max_wait_ms(const struct exec *x, const struct herd_rule *rule);
  * value, or NULL. */
 struct fetching_by known_fetch(struct exec *x, const struct key *key, const struct store_tags *tags,
                                const struct known *known);
+/* The same for the time `now`. It neither reads the clock nor copies the result, which together take as long
+ * as a hit. */
+void known_fetch_at(struct exec *x, const struct key *key, const struct store_tags *tags,
+                    const struct known *known, instant now, struct fetching_by *by);
 /* Returns fetching_by.name. */
 static inline struct slice known_name(const struct exec *x, const struct key *key)
 {

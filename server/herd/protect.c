@@ -381,9 +381,11 @@ static void note_unlikely_load(struct exec *x, const struct key *key, const stru
                   forgotten_find(f->forgotten, key->hash, false, x->steady).is_deleted;
 
     if (counts || fetching_knows(f, key->hash)) {
-        struct fetching_by by = known_fetch(x, key, NULL, k);
+        struct fetching_by by;
 
+        known_fetch_at(x, key, NULL, k, x->steady, &by);
         if (counts || fetching_may_be_old(f, &by)) {
+            by.now = clock_steady(); /* see known_fetch() */
             fetching_missed_quietly(f, &by);
             return;
         }

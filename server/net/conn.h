@@ -40,6 +40,7 @@ struct conn {
     size_t staged_len;
     uint64_t staged_hash;      /* hash of the first key, for prefetching; 0: no key was found */
     bool sends_much;           /* its last turn has brought more bytes than can be read ahead */
+    bool sends_large;          /* its last read was for a request that is longer than the worker's buffer */
     bool answered;             /* its replies are sent together with those of its group (group_io.h) */
     bool must_withhold;        /* the replies of this turn were uncommitted when its term was checked */
     uint64_t receipt;          /* they wait until this number is confirmed (receipts.h); or 0 */

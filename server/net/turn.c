@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 
 #include "server/base/check.h"
@@ -369,7 +370,9 @@ static ssize_t receive(struct conn *c, struct window *in, size_t most, size_t *a
         return (ssize_t)c->staged_len;
     }
     *in = window_open(c);
-    *asked = in->room < most ? in->room : most;
+    if (c->sends_large && in->blob == NULL) /* see LARGE_VALUE_BYTES */
+        most = MIN(most, WORKER_STAGE_BYTES);
+    *asked = MIN(in->room, most);
     return wire_receive(c, in->data + in->len, *asked);
 }
 
@@ -405,6 +408,7 @@ static bool read_turn(struct conn *c)
         turn += (size_t)n;
         is_large |= in.blob != NULL && in.blob->capacity >= LARGE_VALUE_BYTES;
         c->sends_much = turn >= WORKER_STAGE_BYTES && !is_large;
+        c->sends_large = in.blob != NULL && in.blob->capacity > WORKER_INPUT_BYTES;
         if (!work(c, &in))
             return false;
         if (c->owned_blob > 0 && c->big == NULL) /* the memory of a large request is free for the next one */

@@ -5,6 +5,7 @@ static_assert(OPTION_NAMES * 3 < SLOTS, "SLOTS is too small for the options");
 
 /* A hash table with the number of each option plus 1, or 0. It is filled before main() runs. */
 static uint16_t slots[SLOTS];
+static bool is_shadowed[OPTION_NAMES];
 
 /* Returns the slot of the name, or the free one in which it belongs. */
 static uint16_t *slot_of(struct slice name)
@@ -18,11 +19,21 @@ static uint16_t *slot_of(struct slice name)
     return &slots[at % SLOTS];
 }
 
-/* It goes backwards, so that the first of two options with the same name stays. */
+/* The first of two options with the same name stays. */
 [[gnu::constructor]] static void fill_slots(void)
 {
-    for (uint16_t i = OPTION_NAMES; i > 0; i--)
-        *slot_of(slice_of(options_name(i - 1U))) = i;
+    for (uint16_t i = 0; i < OPTION_NAMES; i++) {
+        uint16_t *slot = slot_of(slice_of(options_name(i)));
+
+        is_shadowed[i] = *slot != 0;
+        if (!is_shadowed[i])
+            *slot = i + 1;
+    }
+}
+
+bool options_is_shadowed(size_t i)
+{
+    return is_shadowed[i];
 }
 
 size_t option_number(struct slice word)

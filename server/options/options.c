@@ -268,11 +268,6 @@ const char *options_name(size_t i)
     return option_rows[i].name;
 }
 
-bool options_is_shadowed(size_t i)
-{
-    return option_number(slice_of(options_name(i))) != i;
-}
-
 bool options_is_live(size_t i)
 {
     CHECK(i < OPTION_ROWS);

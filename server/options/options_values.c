@@ -472,6 +472,12 @@ static void share_print(size_t value, char *out, size_t room)
         snprintf(out, room, "%zu", value);
 }
 
+/* Like snprintf() with "%s", which takes several times as long. */
+static void copy_text(char *out, size_t room, const char *text)
+{
+    *(char *)mempcpy(out, text, strnlen(text, room - 1)) = '\0';
+}
+
 static void redis_get(const struct options *o, const struct option_row *row, char *out, size_t room)
 {
     const char *kept = *(char **)option_field(o, row);
@@ -482,7 +488,7 @@ static void redis_get(const struct options *o, const struct option_row *row, cha
         CHECK(redis_option_read(row, row->value, text, &err));
         kept = text;
     }
-    snprintf(out, room, "%s", kept);
+    copy_text(out, room, kept);
 }
 
 void option_row_get(const struct options *o, const struct option_row *row, char *out, size_t room)
@@ -490,8 +496,7 @@ void option_row_get(const struct options *o, const struct option_row *row, char 
     switch (row->kind) {
     case KIND_FLAG:
     case KIND_SWITCH:
-        snprintf(out, room, "%s",
-                 __atomic_load_n((bool *)option_field(o, row), __ATOMIC_RELAXED) ? "yes" : "no");
+        copy_text(out, room, __atomic_load_n((bool *)option_field(o, row), __ATOMIC_RELAXED) ? "yes" : "no");
         return;
     case KIND_NUMBER:
         snprintf(out, room, "%d", __atomic_load_n((int *)option_field(o, row), __ATOMIC_RELAXED));
@@ -503,7 +508,7 @@ void option_row_get(const struct options *o, const struct option_row *row, char 
         char letters[EVENT_CLASSES_TEXT];
 
         event_classes_print(__atomic_load_n((int *)option_field(o, row), __ATOMIC_RELAXED), letters);
-        snprintf(out, room, "%s", letters);
+        copy_text(out, room, letters);
         return;
     }
     case KIND_SIZE:
@@ -519,7 +524,7 @@ void option_row_get(const struct options *o, const struct option_row *row, char 
     case KIND_TEXT:
     case KIND_WORDS:
     case KIND_RULES:
-    case KIND_POLICY: snprintf(out, room, "%s", *(char **)option_field(o, row)); return;
+    case KIND_POLICY: copy_text(out, room, *(char **)option_field(o, row)); return;
     case KIND_IDLE:
     case KIND_PROMISE:
     case KIND_GUARD: redis_get(o, row, out, room); return;

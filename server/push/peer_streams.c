@@ -64,6 +64,7 @@ struct peer_streams {
     instant last_published, last_subscribed;
     bool is_ending;
     _Atomic bool are_due;
+    _Atomic uint64_t vanished;
 };
 
 struct peer_streams *peer_streams_new(void)
@@ -477,6 +478,11 @@ void peer_streams_follow(struct server *server, const struct view *view, uint16_
     s->are_due = true;
 }
 
+uint64_t peer_streams_vanished(const struct server *server)
+{
+    return server->peer_streams != NULL ? server->peer_streams->vanished : 0;
+}
+
 void peer_streams_assume_end(struct server *server, const struct node_id *id)
 {
     struct peer *p;
@@ -536,6 +542,7 @@ static bool forget_one(struct server *server, instant now, uint64_t *mark, insta
             look_by(look_at, p->forget_at);
         } else if (!p->is_member) {
             *mark = p->mark;
+            s->vanished += p->was_member && !p->has_ended;
             lose_peer(server, p, now);
             return true;
         }
@@ -697,7 +704,9 @@ static void take_record(struct server *server, const struct arrival *a, const st
                                  after(r->time.ms != 0 ? r->time : a->gives_up, a->ahead)};
     instant gap = after(a->now, since(r->time, a->sent)); /* not before the missing message */
 
-    if (r->is_uncounted && is_before(origin.late, a->counted_from))
+    /* The reply to SUBSCRIBE does not wait for a silent peer, so it may have left before counted_from. */
+    if (r->is_uncounted && is_before(origin.late, a->counted_from) &&
+        !peer_counts_was_silent(server->peer_counts, a->from, origin.late))
         origin.late = (instant){0}; /* no order is promised for messages from before that reply */
     switch (r->kind) {
     case STREAM_MESSAGE: pubsub_publish_from(server, origin, PUBSUB_CHANNEL, r->name, r->text); return;

@@ -81,6 +81,8 @@ void peer_streams_await_redirects(struct server *server, struct receipt *receipt
 /* Returns for how long from now on writers wait for any such record that this peer lacks. It may be negative.
  */
 span peer_streams_max_wait(struct server *server, const struct node_id *peer, instant now);
+/* Returns how many peers have stayed absent without the end of their stream. A gap is posted after each. */
+uint64_t peer_streams_vanished(const struct server *server);
 /* A client of this node subscribes. Until its reply, other nodes may publish without counting it. */
 void peer_streams_note_subscribe(struct server *server);
 /* Call it when no client can publish any more. */

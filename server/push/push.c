@@ -357,10 +357,13 @@ static void flush_listeners(struct worker *w)
 /* A node that was declared dead may still answer readers, but no lease covers their invalidations. */
 static void close_listeners_after_failure(struct worker *w)
 {
+    uint64_t vanished = peer_streams_vanished(w->server);
+
     for (struct push *push = w->pushes; push != NULL; push = push->hh.next) {
-        if (push->is_listener && redirects_may_have_dead_source(w->server))
+        if (push->is_listener && vanished != w->vanished_peers)
             conn_close_later(conn_of(push->session));
     }
+    w->vanished_peers = vanished;
 }
 
 /* ---- messages from other workers ---- */

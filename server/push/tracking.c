@@ -409,6 +409,12 @@ static void gather(struct worker *w, struct slice name, post_address writer)
         w->bcast_lost = true;
 }
 
+/* A flush may just have removed the key. The write must then wait for the flush's invalidation. */
+static void await_flush(struct tracking *t)
+{
+    LOCKED(&t->flush_lock);
+}
+
 /* Removes a key from the table, and sends its invalidation to all clients except `but`. If `stays` is set,
  * that client remains in the table. */
 static void invalidate(struct tracking *t, struct slice name, post_address but, bool stays)
@@ -425,6 +431,8 @@ static void invalidate(struct tracking *t, struct slice name, post_address but, 
     pthread_mutex_unlock(&s->lock);
     if (key != NULL)
         tell(t, key, but);
+    else if (t->is_flushing)
+        await_flush(t);
 }
 
 /* Called for each change, under the lock of the shard. */
@@ -464,12 +472,15 @@ static void forget_all(struct tracking *t, uint64_t freed)
 static void on_flush(struct server *server, struct exec *by, int db)
 {
     struct tracking *t = server->tracking;
+    LOCKED(&t->flush_lock);
 
     (void)by;
     (void)db;
+    t->is_flushing = true;
     if (COUNT(keys) > 0)
         forget_all(t, FREED_AT_ONCE);
     post_everybody(server, WORKER_MSG_ALL_INVALID);
+    t->is_flushing = false;
 }
 
 /* ---- changes at other nodes ---- */
@@ -571,6 +582,7 @@ struct tracking *tracking_new(struct server *server)
         return NULL;
     memset(t, 0, sizeof *t);
     t->server = server;
+    pthread_mutex_init(&t->flush_lock, NULL);
     pthread_mutex_init(&t->prefixes_lock, NULL);
     for (unsigned i = 0; i < STRIPES; i++)
         pthread_mutex_init(&t->stripes[i].lock, NULL);
@@ -591,6 +603,7 @@ void tracking_free(struct tracking **tracking)
     for (unsigned i = 0; i < STRIPES; i++)
         pthread_mutex_destroy(&t->stripes[i].lock);
     pthread_mutex_destroy(&t->prefixes_lock);
+    pthread_mutex_destroy(&t->flush_lock);
     free(t);
 }
 

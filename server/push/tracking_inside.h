@@ -23,6 +23,9 @@ struct tracking {
     _Atomic uint64_t broadcast; /* number of clients in BCAST mode */
     _Atomic uint64_t listeners; /* see tracking_add_listener() */
     _Atomic unsigned next_victim;
+    /* A flush holds the lock and sets the flag while it empties the table and posts its invalidation. */
+    pthread_mutex_t flush_lock;
+    _Atomic bool is_flushing;
     pthread_mutex_t prefixes_lock;
     struct tracking_prefix *prefixes;
     /* Number of names, and number of all uses by clients. */

@@ -141,7 +141,9 @@ void nodes_forget_all(struct worker *w)
         free_peer(w->tracking_peers);
 }
 
-bool redirects_may_have_dead_source(const struct server *server)
+/* Returns true for some seconds after a node was declared dead, until its absence has closed the listeners.
+ */
+static bool redirects_may_have_dead_source(const struct server *server)
 {
     enum { TO_NOTICE_MS = 1000 };
 

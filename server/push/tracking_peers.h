@@ -56,7 +56,5 @@ void nodes_forget_all(struct worker *worker);
 bool tracking_leases_last(const struct server *server);
 /* Returns true if no node can have acknowledged a write before its redirected invalidation has come here. */
 bool redirect_leases_last(const struct server *server);
-/* Returns true for some seconds after a node was declared dead, in which its absence causes a gap. */
-bool redirects_may_have_dead_source(const struct server *server);
 
 #endif

@@ -59,7 +59,8 @@ struct round {
     bool has_left_write;  /* for its turn at this node */
     /* See rule 1: it has a script; it has a transaction or a request with several keys. */
     bool has_script, has_several;
-    bool several_write; /* see rule 7: one of the latter writes */
+    bool several_write;   /* see rule 7: one of the latter writes */
+    unsigned wholes_left; /* see rule 9 */
     unsigned targets_len;
     /* round_init() does not clear these: */
     struct target targets[ROUND_NODES];
@@ -71,6 +72,7 @@ static inline void round_init(struct round *r, struct exec *x, const struct entr
     memset(r, 0, offsetof(struct round, targets));
     r->x = x;
     r->first = first;
+    r->wholes_left = x->session->whole_requests + 1u;
 }
 
 static inline struct forward *round_place(const struct round *r, unsigned place)
@@ -84,16 +86,17 @@ static inline struct forward *round_place(const struct round *r, unsigned place)
 bool round_has_entry(struct exec *x, const struct entry *e);
 /* Returns true if the request is complete and permitted. It leaves before it has passed check_user. */
 bool round_may_take(const struct exec *x, const struct entry *e);
-/* Like key_holder(), but may guess that the joint node has a queue (ask/borrowed_queues.h). */
+/* Like key_holder(), but may guess that the joint node has the key (ask/borrowed_guesses.h). That node would
+ * not pass a script on, but fetch its key, which the script's own span may have locked. */
 static inline uint16_t round_holder(struct exec *x, struct entry *e, const struct key *key)
 {
     struct worker *w = x->worker;
     uint16_t node = key_holder(w, key, entry_key_slot(e, key)), joint = w->routes.routes->holders[0];
 
-    return borrowed_queues_have(&w->links->borrowed_queues, key->hash, x->steady) && node < ROUTE_HERE &&
-                   joint < ROUTE_HERE
-               ? joint
-               : node;
+    if (!borrowed_guesses_have(&w->links->borrowed_guesses, key->hash, x->steady) || node >= ROUTE_HERE ||
+        joint >= ROUTE_HERE)
+        return node;
+    return command_is_script(e->command) || link_is_bad(links_find(w->links, joint)) ? node : joint;
 }
 /* Adds a step to the current request. *before becomes the place of the previous request for the key, unless
  * that has its reply or is left for its turn. Returns false if the round has to end before the request. */
@@ -159,6 +162,11 @@ struct entry *round_find_exec(struct exec *x, struct entry *multi, uint16_t *nod
 struct entry *round_take_several(struct round *r, struct entry *e);
 /* Sends a part or transaction again that was left out. Returns false if this is not possible now. */
 bool round_resend_several(struct round *r, struct target *t, struct forward *f, struct entry *e);
+
+/* ---- round_whole.c ---- */
+
+/* Takes a request by rule 9. Returns false if the round ends. */
+bool round_take_whole(struct round *r, struct entry *e);
 
 /* Gives a place the ask that round_ask() has returned. Returns false if that is NULL. */
 static inline bool round_replace_ask(struct forward *f, struct ask *ask)

@@ -6,6 +6,7 @@
 
 #include <stdlib.h>
 
+#include "server/command/admission/admission.h"
 #include "server/command/admission/kept_writes.h"
 #include "server/command/handlers.h"
 #include "server/nodes/remote/ask/key_places.h"
@@ -117,7 +118,9 @@ static bool take_parts(struct round *r, const struct entry *e)
     bool follows = false;
     struct part p;
 
-    if (!add_steps(r, e, &follows))
+    if ((e->command->asks == ASK_HOLDERS_OK &&
+         admission_is_too_long(r->x, &e->request, command_keys(e->command, &e->request))) ||
+        !add_steps(r, e, &follows))
         return false;
     for (const struct step *s = &r->steps[r->steps_at]; s < &r->steps[r->steps_end]; s++) {
         struct target *t;
@@ -258,11 +261,12 @@ struct entry *round_take_several(struct round *r, struct entry *e)
 {
     /* In these modes, a stage may refuse the request before any node has executed a part, or has to see it.
      */
-    if ((r->modes & (SERVER_STANDBY | SERVER_DISK | SERVER_ORIGINS | SERVER_MONITORED)) || r->has_script ||
-        (r->modes & SESSION_TRACKING) || (e == r->first && r->x->session->outcome != PARK_FRESH))
+    if ((r->modes & (SERVER_STANDBY | SERVER_DISK | SERVER_ORIGINS | SERVER_MONITORED | SESSION_TRACKING)) ||
+        (e == r->first && r->x->session->outcome != PARK_FRESH))
         return NULL;
-    if ((e->command->handler != cmd_multi && !round_has_parts(e)) ||
-        (e == r->first && !round_find_reach(r, e)))
+    if (e->command->handler != cmd_multi && !round_has_parts(e))
+        return round_take_whole(r, e) ? e : NULL;
+    if (r->has_script || (e == r->first && !round_find_reach(r, e)))
         return NULL;
     if (e->command->handler == cmd_multi)
         return take_transaction(r, e);

@@ -16,6 +16,12 @@ enum {
 
 /* ---- requests that were deferred or left out ---- */
 
+/* See rule 9. */
+static bool is_whole(const struct queue *q, const struct forward *f)
+{
+    return f->steps_end > 0 && q->steps[f->steps_at].hash == STEP_ANY_KEY;
+}
+
 static bool has_ended_with(const struct forward *f, enum call_end end)
 {
     return f->ask->state != ASK_SENT && queue_end_of(f) == end;
@@ -54,7 +60,7 @@ static bool resume_place(struct round *r, struct target *t, struct forward *f, s
         if (!round_has_entry(x, ++*e))
             return false;
     }
-    if (!round_may_take(x, *e))
+    if (!round_may_take(x, *e) || is_whole(x->session->queue, f))
         return false;
     r->steps_at = f->steps_at;
     r->steps_end = f->steps_end;
@@ -127,16 +133,31 @@ static bool is_left_out(const struct queue *q)
     return false;
 }
 
-/* Returns true if the home has left out the first request, because the joint node has its queue. */
-static bool finds_queue_borrowed(struct exec *x, struct entry *e)
+/* Notes all borrowed keys that the answer to the first request's bundle names. */
+static void note_borrowed_keys(struct exec *x, const struct queue *q)
+{
+    const struct ask *bundle = q->of[q->at].ask;
+    struct slice left = bundle->reply, part = {0};
+    unsigned nth = 0;
+
+    for (const struct forward *f = &q->of[q->at]; f < &q->of[q->len]; f++) {
+        while (f->ask == bundle && nth < f->nth && peer_next_part(&left, &part))
+            nth++;
+        if (f->ask == bundle && f->kind == FORWARD_REQUEST && part.len > 1 && part.data[0] == PEER_ALONE)
+            borrowed_guesses_note(&x->worker->links->borrowed_guesses, q->steps[f->steps_at].hash, x->steady);
+    }
+}
+
+/* Returns true if the home has left out the first request, because the joint node has its key. */
+static bool finds_key_borrowed(struct exec *x, struct entry *e)
 {
     const struct forward *f = queue_first(x->session);
     struct slice why = {0};
 
-    if (f->nth == 0 || !f->row->pushes || e->key.data == NULL ||
+    if (f->nth == 0 || f->kind != FORWARD_REQUEST || e->key.data == NULL ||
         queue_reply(x->session, &why) != CALL_ALONE || why.len == 0)
         return false;
-    borrowed_queues_note(&x->worker->links->borrowed_queues, e->key.hash, x->steady);
+    note_borrowed_keys(x, x->session->queue);
     return round_holder(x, e, &e->key) != f->ask->node;
 }
 
@@ -227,6 +248,7 @@ bool round_continue(struct exec *x, struct entry *e)
     struct session *s = x->session;
     uint64_t ends = queue_place(s, e->end);
     struct forward *f;
+    bool needs_new_round;
 
     if (s->queue->quiet != NULL && !queue_validate(x))
         return true;
@@ -236,8 +258,11 @@ bool round_continue(struct exec *x, struct entry *e)
         return false; /* the request was left for its turn */
     if (f->kind == FORWARD_REQUEST && f->nth != 0 && queue_is_plain(x, SERVER_MONITORED) && queue_give(x))
         return true;
-    if (finds_queue_borrowed(x, e) && is_all_left_out(s->queue)) {
-        queue_leave(s); /* the next round goes to the joint node */
+    needs_new_round = is_whole(s->queue, f) && has_ended_with(f, CALL_ALONE);
+    if (needs_new_round)
+        s->whole_requests = 0;
+    if ((needs_new_round || finds_key_borrowed(x, e)) && is_all_left_out(s->queue)) {
+        queue_leave(s); /* the next round is shorter, or goes to the joint node */
         return false;
     }
     if (queue_awaited(s->queue)->ask->state != ASK_SENT)

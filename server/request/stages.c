@@ -162,9 +162,6 @@ static enum verdict check_user(struct passage *p)
         refused(p);
         return DONE;
     }
-    /* If another node executes the script, it must know the user; see inbound/frames.c. */
-    if (command_is_script(c) && (p->modes & SERVER_CLUSTER) && p->x->session->user->line != NULL)
-        p->e->request.data = p->whole.data = slice_of(p->x->session->user->line);
     return GO_ON;
 }
 
@@ -199,9 +196,9 @@ static enum verdict refuse_busy(struct passage *p)
     refused(p);
     counter_add(x->counters, scripts_busy_refused, 1);
     if (x->session->dialect == DIALECT_RESP) {
-        reply_error(
-            x, "%sBUSY Redis is %s. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.",
-            c != NULL && c->asks == ASK_BY_QUEUE ? "EXECABORT Transaction discarded because of: " : "", what);
+        reply_error(x, "%s" SCRIPTS_BUSY_ERROR,
+                    c != NULL && c->asks == ASK_BY_QUEUE ? "EXECABORT Transaction discarded because of: "
+                                                         : "");
         transaction_mark_aborted(x->session);
     } else if (x->session->binary) {
         binary_refuse_origin(x, &p->e->request, what);
@@ -247,7 +244,8 @@ static enum verdict hold_back(struct passage *p)
 
     if (elsewhere == ELSEWHERE_WAITS || elsewhere == ELSEWHERE_BEGUN)
         return GO_ON;
-    if (!pause_holds(p->x, p->e->command, &p->e->request) &&
+    /* A span with locks takes effect before the pause, because nobody can look at its keys meanwhile. */
+    if ((exec_has_all_locks(p->x) || !pause_holds(p->x, p->e->command, &p->e->request)) &&
         (elsewhere != ELSEWHERE_NOT || backup_admits(p->x, p->e->command, &p->e->request)))
         return GO_ON;
     p->x->session->parked = PARK_PAUSED;
@@ -256,7 +254,10 @@ static enum verdict hold_back(struct passage *p)
 
 static enum verdict check_disk(struct passage *p)
 {
-    if (disk_admits(p->x, p->e->command, &p->e->request))
+    enum elsewhere elsewhere = stands(p);
+
+    if (elsewhere == ELSEWHERE_WAITS || elsewhere == ELSEWHERE_BEGUN ||
+        disk_admits(p->x, p->e->command, &p->e->request))
         return GO_ON;
     if (p->x->session->parked == PARK_NOT)
         refused(p);
@@ -333,6 +334,8 @@ static enum verdict bring_keys(struct passage *p)
 /* Waits for the locks of other clients. Before a key changes, ends its near copies. */
 static enum verdict call_in_loans(struct passage *p)
 {
+    if (lock_waits_in_vain(p->x, p->e))
+        return p->x->asked == NULL && forward_void(p->x, p->e) == FORWARD_MISS ? RUN_NOW : DONE;
     if (!lock_waits_admit(p->x, p->e->command, &p->e->request))
         return DONE;
     return lend_ready(p->x, p->e->command, &p->e->request) ? GO_ON : DONE;
@@ -461,9 +464,9 @@ static inline bool is_ordinary(const struct exec *x, const struct entry *e, unsi
 
 static bool __attribute__((noinline)) is_locked(const struct exec *x, const struct entry *e, uint64_t hash)
 {
-    struct locked_key key = {hash, command_flags(e->command, &e->request) & CMD_WRITE};
+    struct locked_key key = {.hash = hash, .writes = command_flags(e->command, &e->request) & CMD_WRITE};
 
-    return !locking_covers(x) && key_locks_cover(x->server->key_locks, key);
+    return !exec_has_all_locks(x) && key_locks_cover(x->server->key_locks, key);
 }
 
 /* Returns true if this node serves a key of the request, and no stage would do anything about it. */
@@ -582,7 +585,6 @@ static void pass_stages(struct exec *x, struct entry *e, unsigned modes)
 {
     e->command = command_row(e->command, &e->request);
     struct passage p = {.x = x, .e = e, .whole = e->request, .modes = modes};
-    struct slice data = e->request.data;
     size_t mark = out_mark(x->out), pins = x->out->pins_len;
     enum verdict verdict = GO_ON;
     bool tracks = (modes & SESSION_TRACKING) && (modes & SERVER_CLUSTER) && e->command != NULL;
@@ -622,7 +624,6 @@ static void pass_stages(struct exec *x, struct entry *e, unsigned modes)
     /* A request that waits is executed again, so its client would get this part of the reply twice. */
     if (x->session->parked != PARK_NOT && option_live(x->options, self_check))
         CHECK(x->out->failed || (out_mark(x->out) == mark && x->out->pins_len == pins));
-    p.whole.data = data;
     /* The memory of the partial request has been freed, and the slowlog may need the words. */
     e->request = p.whole;
 }

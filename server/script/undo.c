@@ -9,6 +9,7 @@
 #include "server/nodes/handover/move.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/gather/everywhere_now.h"
+#include "server/nodes/remote/hints/hints.h"
 #include "server/push/held_messages.h"
 
 enum {
@@ -22,6 +23,7 @@ struct saved {
     struct saved *older;
     struct key key;
     bool has_item;
+    bool is_invalidated;        /* it is a cache key that a command has deleted */
     size_t loads_at, loads_len; /* its record in undo->loads */
     struct carried item;
     uint8_t name[];
@@ -59,13 +61,18 @@ static void restore_loads(struct exec *x, const struct undo *u, const struct sav
                store_settled_drops(x->store));
 }
 
-static void restore(struct exec *x, const struct undo *u, struct saved *s)
+static void drop(struct exec *x, const struct saved *s)
 {
     struct store_edit edit;
 
     store_edit_begin(x->store, x->local, &s->key, x->now, &edit);
     store_edit_drop_moved(&edit);
     store_edit_end(&edit);
+}
+
+static void restore(struct exec *x, const struct undo *u, struct saved *s)
+{
+    drop(x, s);
     if (s->has_item) {
         wire_item_age(&s->item.wire_item, since(x->worker->now, s->item.wire_item.carried_at));
         (void)move_store_item(x->worker, &s->item.wire_item, 0, NULL); /* reports a loss */
@@ -74,28 +81,45 @@ static void restore(struct exec *x, const struct undo *u, struct saved *s)
         restore_loads(x, u, s);
 }
 
-/* If a key was saved twice, the older item is restored last. */
-static void finish(struct exec *x, struct undo **undo, bool undoes)
+static void release(struct exec *x, struct undo **undo, bool drops_messages)
 {
     struct undo *u = *undo;
 
     *undo = NULL;
     for (struct saved *s; (s = u->newest) != NULL; free(s)) {
         u->newest = s->older;
-        if (undoes)
-            restore(x, u, s);
         if (s->has_item)
             wire_item_release(&s->item);
     }
-    held_messages_end(x->worker, undoes);
+    held_messages_end(x->worker, drops_messages);
     out_free(&u->loads);
     free(u);
 }
 
+/* If a key was saved twice, the older item is restored last. */
 void undo_end(struct exec *x, struct undo **undo)
 {
-    if (*undo != NULL)
-        finish(x, undo, x->session->parked != PARK_NOT);
+    bool waits = x->session->parked != PARK_NOT;
+
+    if (*undo == NULL)
+        return;
+    for (struct saved *s = (*undo)->newest; waits && s != NULL; s = s->older)
+        restore(x, *undo, s);
+    release(x, undo, waits);
+}
+
+/* A key may have been saved twice, so the deletes come last. */
+void undo_fail(struct exec *x, struct undo **undo)
+{
+    for (struct saved *s = (*undo)->newest; s != NULL; s = s->older) {
+        if (!s->is_invalidated)
+            restore(x, *undo, s);
+    }
+    for (struct saved *s = (*undo)->newest; s != NULL; s = s->older) {
+        if (s->is_invalidated)
+            drop(x, s);
+    }
+    release(x, undo, true);
 }
 
 /* ---- saving ---- */
@@ -105,6 +129,7 @@ struct saving {
     struct undo *undo;
     struct undo_budget *budget;
     bool replaces; /* the command changes no value in place */
+    bool deletes;
     bool ok;
 };
 
@@ -126,14 +151,14 @@ static bool may_copy(const struct saving *s, size_t bytes)
            (s->budget != NULL && total <= BUDGET_BYTES && take_from_budget(s->budget, bytes, s->x->steady));
 }
 
-static bool is_saved(const struct saved *s, const struct key *key)
+static struct saved *find_saved(struct saved *s, const struct key *key)
 {
     for (unsigned n = 0; s != NULL && n < SEARCHED_MAX; s = s->older, n++) {
         if (s->key.hash == key->hash && s->key.db == key->db &&
             slice_equals(key_slice(&s->key), key_slice(key)))
-            return true;
+            return s;
     }
-    return false;
+    return NULL;
 }
 
 /* A pin is enough for a value that is replaced. If a condition spares it, later writers copy it first, except
@@ -153,15 +178,21 @@ static void save_key(void *arg, struct slice name)
     struct exec *x = s->x;
     struct key key = store_key_in(x->store, x->db, name);
     struct store_edit edit;
-    struct saved *saved;
+    struct saved *saved = find_saved(s->undo->newest, &key);
+    bool is_invalidated = s->deletes && hints_cover(x->server, x->db, name);
 
-    if (!s->ok || is_saved(s->undo->newest, &key))
+    if (saved != NULL)
+        saved->is_invalidated |= is_invalidated;
+    if (!s->ok || saved != NULL)
         return;
     if (!may_copy(s, sizeof *saved + name.len) || (saved = malloc(sizeof *saved + name.len)) == NULL) {
         s->ok = false;
         return;
     }
-    *saved = (struct saved){.older = s->undo->newest, .key = key, .loads_at = s->undo->loads.len};
+    *saved = (struct saved){.older = s->undo->newest,
+                            .key = key,
+                            .is_invalidated = is_invalidated,
+                            .loads_at = s->undo->loads.len};
     if (name.len > 0)
         memcpy(saved->name, name.data, name.len);
     saved->key.data = saved->name;
@@ -185,18 +216,22 @@ static bool changes_nothing(const struct command *c, uint32_t flags)
 void undo_save(struct exec *x, struct undo **undo, const struct command *c, const struct request *rq,
                struct undo_budget *budget)
 {
-    struct saving s = {x, *undo, budget, c->writes != WRITES_OTHER && c->writes != WRITES_TIME, true};
+    struct saving s = {.x = x,
+                       .undo = *undo,
+                       .budget = budget,
+                       .replaces = c->writes != WRITES_OTHER && c->writes != WRITES_TIME};
     uint32_t flags = *undo != NULL ? command_flags(c, rq) : 0;
 
     if (*undo == NULL || changes_nothing(c, flags))
         return;
     x->db = server_db(x->server, x->session->db);
+    s.deletes = request_deletes(c, rq);
     if (c->asks == ASK_ALL_TELL)
         s.ok = s.undo->messages.len + rq->argv[1].len + rq->argv[2].len <= FREE_BYTES;
     else if ((s.ok = (flags & CMD_WRITE) && keys_count(command_keys(c, rq)) > 0 && may_copy(&s, 0)))
         keys_each(x, c, rq, save_key, &s);
     if (!s.ok)
-        finish(x, undo, false);
+        release(x, undo, false);
 }
 
 void undo_save_queued(struct exec *x, struct undo **undo, const struct command *c, const struct request *rq)

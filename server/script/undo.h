@@ -32,5 +32,8 @@ void undo_save_queued(struct exec *x, struct undo **undo, const struct command *
                       const struct request *rq);
 /* Call it while the request is still alone. Undoes its writes if it waits, and frees *undo. */
 void undo_end(struct exec *x, struct undo **undo);
+/* Undoes the writes of a script that fails because a key has not come, and frees *undo. Cache keys that it
+ * has deleted stay so, as if they were evicted, because their values are probably stale. */
+void undo_fail(struct exec *x, struct undo **undo);
 
 #endif

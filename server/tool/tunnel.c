@@ -10,6 +10,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <openssl/crypto.h>
+
 #include "server/tls/channel.h"
 
 enum { MAX_WAIT_MS = 5000, PIPE_BYTES = 64 * 1024 };
@@ -152,6 +154,7 @@ int tunnel_open(int server, const char *host, char *why, size_t why_len)
     pthread_t thread;
 
     snprintf(why, why_len, "out of memory");
+    OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL); /* tunnels may still run while the program exits */
     if (identity == NULL)
         identity = tls_trust_new(&tunnel_trust, why, why_len);
     if (t == NULL || identity == NULL || !become_quick(server) ||

@@ -3,7 +3,8 @@
 1. A key that was in use during a fault may be lost, and requests may get errors meanwhile.
 2. A script that has failed may have stopped halfway, if it has undeclared keys.
 3. A write with `noreply` may have failed, because its error is not sent.
-4. The locks of a request or pipeline for several nodes may break. Then it is atomic and in order only for each key.
+4. A request for several nodes that has failed may have been applied to only some of its keys.
+5. So may one that only deletes, because it spares the keys that were created while it waited.
 
 Every other request that has failed must still take effect as a whole, or not at all."""
 from collections.abc import Iterable, Iterator
@@ -19,19 +20,21 @@ def by_key(request: Request) -> Iterator[Request]:
                                accesses=tuple(access for access in request.accesses if access.key == key))
 
 
-def relaxed(history: Iterable[Request], faults: Periods) -> Iterator[Request]:
-    """Applies rules 2 to 4."""
-    for number, request in enumerate(history):
+def only_deletes(request: Request) -> bool:
+    return {access.value for access in request.accesses if access.writes} == {None}
+
+
+def relaxed(history: Iterable[Request], faults: Periods, may_tear: bool = True) -> Iterator[Request]:
+    """Applies rules 2 to 5, but rule 4 only if `may_tear` is set."""
+    for request in history:
         if not overlaps(faults, request.begin, request.end):
             yield request
         elif request.form.startswith("undeclared") and request.outcome is Outcome.UNKNOWN:
             yield from (request._replace(accesses=(write,)) for write in request.accesses)
         elif request.form == "noreply" and any(access.writes for access in request.accesses):
             yield from by_key(request._replace(outcome=Outcome.UNKNOWN))
-        elif request.form.startswith(("multi", "noreply", "plain in a pipeline")):
+        elif request.form.startswith("multi") and (only_deletes(request) or may_tear and request.outcome is Outcome.UNKNOWN):
             yield from by_key(request)
-        elif request.form.endswith("in a pipeline"):
-            yield request._replace(connection=f"{request.connection} at {number}")
         else:
             yield request
 

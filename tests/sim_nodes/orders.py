@@ -14,7 +14,7 @@ from workload import PORT, Workload
 
 sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
 from order.checker import check  # noqa: E402
-from order.faults import by_key, needless, relaxed  # noqa: E402
+from order.faults import needless, relaxed  # noqa: E402
 from order.forms import Maker  # noqa: E402
 from order.history import Outcome  # noqa: E402
 from order.recorder import FORMS, Connection, Recorder  # noqa: E402
@@ -44,11 +44,11 @@ class Orders(Workload):
     joint node would soon have the old ones."""
     NAME = "orders"
 
-    def __init__(self, *scene, forms=(), pause=PAUSE, keys=KEYS):
+    def __init__(self, *scene, forms=(), pause=PAUSE, keys=KEYS, may_tear=True):
         super().__init__(*scene)
         self.plan, self.rng = self.weather.plan, random.Random("orders %d" % self.seed)
         self.forms = forms or (FORMS if self.rng.random() < 0.5 else self.rng.sample(FORMS, 3))
-        self.pause, self.keys = pause, keys
+        self.pause, self.keys, self.may_tear = pause, keys, may_tear
         self.prefix, self.numbers = self.rng.choice(["order:kept:", "order:"]), itertools.count()
         self.recorders = [Recorder(Maker(random.Random(self.rng.random()), itertools.count(n, CLIENTS), 0), self.connect, now)
                           for n in range(CLIENTS)]
@@ -85,14 +85,12 @@ class Orders(Workload):
         history = [request for recorder in self.recorders for request in recorder.history]
         errors = [(request, text) for recorder in self.recorders for request, text in recorder.errors]
         self.errors.update(text for _, text in errors)
-        if self.plan.is_full:  # without room, a write with noreply gets no error, and a node refuses only its own part
-            unsure = {id(request) for request, _ in errors if request.form.startswith("multi") and len(self.hosts) > 1}
+        if self.plan.is_full:  # without room, a write with noreply gets no error
             history += refused_sets(history)
-            history = [one for request in history for one in (
-                relaxed([request], always) if request.form == "noreply" else
-                by_key(request) if id(request) in unsure else [request])]
+            history = [one for request in history for one in relaxed([request], always if request.form == "noreply" else [])]
             errors = [(request, text) for request, text in errors if "memory" not in text.lower()]
-        return ([Violation(str(anomaly), anomaly.kind, []) for anomaly in check(relaxed(history, weather.faulty), losses)] +
+        anomalies = check(relaxed(history, weather.faulty, self.may_tear), losses)
+        return ([Violation(str(anomaly), anomaly.kind, []) for anomaly in anomalies] +
                 [Violation("%s: %s" % error, "an error without a fault", []) for error in needless(errors, weather.faulty)])
 
     def summary(self):

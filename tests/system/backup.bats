@@ -75,7 +75,12 @@ back_up_moving_jobs() # [options]
 }
 
 @test "a backup of a cluster has each job once, while jobs move between nodes" {
-    back_up_moving_jobs --cluster-transactions split
+    back_up_moving_jobs
+}
+
+# bats test_tags=extended
+@test "a backup of a cluster has each job once, also if transactions are split" {
+    back_up_moving_jobs --joined-keys-max 0
 }
 
 # bats test_tags=extended

@@ -186,6 +186,7 @@ log_in() { printf '%s\n' "set any 0 0 $((${#1} + 7))" "$1 secret"; }
         as_shop -n 1 <<<"$request" | grep -x "$denied"
     done
     cli ACL LOG 1 | tr '\n' ' ' | grep 'reason database context toplevel object 0 '
+    eventually grep 'access_denied .* user="shop" database="0"$' "$LOG"
     as_shop -n 1 EVAL "redis.call('SELECT', 0) return redis.call('GET', 'other')" 0 | grep 'access database'
     as_shop EVAL "return redis.call('GET', 'other')" 0 | grep 'access database'
     printf '%s\n' MULTI 'SELECT 1' 'GET own' EXEC | as_shop | grep -x value

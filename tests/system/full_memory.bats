@@ -124,17 +124,17 @@ tags_apart()
     is $'a\nb\na' cli LRANGE "${TAGS[1]}" 0 -1
 }
 
-@test "a full node refuses its share of a split transaction, and does not overdraw for it" {
+@test "a full node refuses a split transaction as a whole, and does not overdraw for it" {
     local i
 
     start_cluster 2 "${KEEPS[@]}" --keep-memory 1mb --cluster-forward-timeout 60000 --cluster-hold-ms 60000 \
-        --cluster-transactions split
+        --joined-keys-max 0
     tags_apart
     is OK cli SET "${TAGS[0]}" old
     overdraw "${TAGS[0]}:large"
     for i in 0 1; do
         printf '%s\n' MULTI "DEL ${TAGS[0]}" "SET ${TAGS[0]}:new x" "SET ${TAGS[1]} $i" EXEC | at "$i" >"$BATS_TEST_TMPDIR/said"
-        is 2 grep -c OOM "$BATS_TEST_TMPDIR/said"
-        is $'old\n\n'"$i" cli MGET "${TAGS[0]}" "${TAGS[0]}:new" "${TAGS[1]}"
+        grep '^EXECABORT.*OOM' "$BATS_TEST_TMPDIR/said"
+        is old cli MGET "${TAGS[0]}" "${TAGS[0]}:new" "${TAGS[1]}"
     done
 }

@@ -74,7 +74,7 @@ has_ended() { [[ $(ps -o stat= -p "$1") != [^Z]* ]]; }
 
 @test "a later test gets no port on which a connection of a stopped node lingers" {
     start_node
-    memcache quit # the node closes first, so the connection lingers on its side
+    memcache version # the node closes first, so the connection lingers on its side
     stop_node
     rm "$BATS_FILE_TMPDIR/ports.$FIRST_PORT"
     find_lingering_ports

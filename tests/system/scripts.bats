@@ -108,6 +108,17 @@ begin_script()
     is 8 info scripts_stopped
 }
 
+@test "if a script that cannot be interrupted has written, it gets much more time" {
+    local slow="redis.call('SET', KEYS[1], 'half') local function us() local t = redis.call('TIME') return t[1] * 1e6 + t[2] end
+        local ends = us() + ARGV[1] while us() < ends do end return redis.call('SET', KEYS[1], 'whole')"
+
+    start_node --busy-reply-threshold 300
+    is OK cli EVAL "return select(2, pcall(function() $slow end))" 1 k 400000
+    is whole cli GET k
+    is OK cli CONFIG SET busy-reply-threshold 20
+    [[ $(cli EVAL "pcall(function() $slow end)" 1 k 1e12) == "ERR the script took longer"* ]]
+}
+
 @test "a script continues when its client disconnects, but does not keep the node from stopping" {
     start_node --threads 2 --busy-reply-threshold 100 --shutdown-timeout 1
     begin_script EVAL "while true do end" 0

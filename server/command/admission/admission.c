@@ -1,5 +1,8 @@
 #include "server/command/admission/admission.h"
 
+#include <sys/param.h>
+
+#include "server/core/batch.h"
 #include "server/core/hooks.h"
 #include "server/core/state.h"
 #include "server/core/transaction.h"
@@ -68,16 +71,14 @@ static int64_t bytes_of(const struct request *rq, uint32_t first, uint32_t words
 
 static void estimate_key(struct estimate *e, struct slice name, int64_t bytes, bool replaces)
 {
-    struct store_peek old;
     struct key key;
+    size_t old;
 
     if (name.len > STORE_KEY_MAX || (e->is_split && !hooks.is_in_share(e->x, name)))
         return;
     key = store_key_in(e->x->store, e->db, name);
-    if (replaces && e->precise &&
-        store_look(e->x->store, e->x->local, &key, e->x->now, false, &old) != PEEK_MISS &&
-        store_peek_ok(&old))
-        bytes -= (int64_t)(name.len + old.len) + 2 * WORD_BYTES;
+    if (replaces && e->precise && store_guess_length(e->x->local, &key, e->x->now, &old))
+        bytes -= (int64_t)(name.len + old) + 2 * WORD_BYTES;
     store_need_add(&e->need, &key, bytes);
 }
 
@@ -96,26 +97,30 @@ static void estimate_pairs(struct estimate *e, const struct request *rq, struct 
         estimate_key(e, rq->argv[keys_word(keys, n)], bytes_of(rq, keys_word(keys, n), 2), true);
 }
 
-/* Notes a command that adds data. Bytes that it copies from other keys are left to the overdraft. */
-static void estimate_adding(struct estimate *e, const struct command *c, const struct request *rq)
+struct key_growth admission_growth(const struct command *c, const struct request *rq, uint32_t n)
 {
     struct key_words keys = command_keys(c, rq);
-    bool replaces = c->writes >= WRITES_VALUE && c->writes <= WRITES_MILLISECONDS;
+    struct key_growth g = {.adds = adds(c, rq), .replaces = c->writes == WRITES_DELETE};
 
-    if (keys.step == 2)
-        estimate_pairs(e, rq, keys);
-    else if (keys_count(keys) == 1)
-        estimate_key(e, rq->argv[keys_word(keys, 0)], bytes_of(rq, 1, rq->argc), replaces);
-    else
-        estimate_keys(e, rq, keys);
+    if (!g.adds || n >= keys_count(keys) || (keys.step != 2 && keys_count(keys) > 1))
+        return g;
+    g.replaces = keys.step == 2 || (c->writes >= WRITES_VALUE && c->writes <= WRITES_MILLISECONDS);
+    g.bytes = (uint32_t)MIN(keys.step == 2 ? bytes_of(rq, keys_word(keys, n), 2) : bytes_of(rq, 1, rq->argc),
+                            UINT32_MAX);
+    return g;
 }
 
-static void estimate_deleting(struct estimate *e, const struct command *c, const struct request *rq)
+static void estimate_growth(struct estimate *e, const struct command *c, const struct request *rq)
 {
     struct key_words keys = command_keys(c, rq);
 
-    for (uint32_t n = 0; n < keys_count(keys); n++)
-        estimate_key(e, rq->argv[keys_word(keys, n)], 0, true);
+    for (uint32_t n = 0; n < keys_count(keys); n++) {
+        struct key_growth g = admission_growth(c, rq, n);
+
+        estimate_key(e, rq->argv[keys_word(keys, n)], g.bytes, g.replaces);
+    }
+    if (keys_count(keys) == 0)
+        estimate_keys(e, rq, keys);
 }
 
 static enum store_room room_for_keys(struct exec *x, const struct request *rq, struct key_words keys)
@@ -143,7 +148,7 @@ static void wake_waiters(struct exec *x, const struct request *rq, struct key_wo
 
 /* ---- single commands with several keys ---- */
 
-static bool one_is_too_long(const struct exec *x, const struct request *rq, struct key_words keys)
+bool admission_is_too_long(const struct exec *x, const struct request *rq, struct key_words keys)
 {
     uint64_t most = option_live(x->options, max_item_size);
 
@@ -167,6 +172,12 @@ static bool is_decided(const struct exec *x)
     return !store_may_be_full(x->store) || store_overdraft_of(x->local) == OVERDRAFT_WHOLE;
 }
 
+/* The nodes know nothing about the writes of a script when they lock its keys. */
+bool admission_is_granted(const struct exec *x)
+{
+    return exec_has_locks(x) && !x->scripted;
+}
+
 bool admit_move(struct exec *x, const struct request *rq)
 {
     return is_decided(x) || room_for_keys(x, rq, (struct key_words){1, 2, 1, 0}) != ROOM_SPENT ||
@@ -175,9 +186,10 @@ bool admit_move(struct exec *x, const struct request *rq)
 
 bool admit_values(struct exec *x, const struct request *rq, struct key_words keys)
 {
-    bool too_long = one_is_too_long(x, rq, keys);
+    bool too_long = admission_is_too_long(x, rq, keys);
 
-    if (!too_long && (is_decided(x) || values_fit(x, rq, keys, false) || values_fit(x, rq, keys, true)))
+    if (!too_long && (is_decided(x) || admission_is_granted(x) || values_fit(x, rq, keys, false) ||
+                      values_fit(x, rq, keys, true)))
         return true;
     wake_waiters(x, rq, keys);
     return reply_store_refused(x, too_long ? STORE_TOO_BIG : STORE_NO_SPACE);
@@ -207,12 +219,10 @@ static enum store_room room_for_queue(struct exec *x, const struct transaction *
         bool counts = kind(c, &q->request);
 
         e.db = server_db(x->server, q->db);
-        if (counts && kind == adds)
-            estimate_adding(&e, c, &q->request);
+        if (counts ? kind == adds : precise && c->writes == WRITES_DELETE)
+            estimate_growth(&e, c, &q->request);
         else if (counts)
             estimate_keys(&e, &q->request, command_keys(c, &q->request));
-        else if (precise && c->writes == WRITES_DELETE)
-            estimate_deleting(&e, c, &q->request);
         some |= counts;
     }
     return some ? store_room_for(&e.need, x->local, x->now) : ROOM_FREE;
@@ -221,7 +231,8 @@ static enum store_room room_for_queue(struct exec *x, const struct transaction *
 bool admit_transaction(struct exec *x, const struct transaction *t)
 {
     if (!store_may_be_full(x->store) ||
-        ((room_for_queue(x, t, adds, false) == ROOM_FREE || room_for_queue(x, t, adds, true) == ROOM_FREE) &&
+        ((admission_is_granted(x) || room_for_queue(x, t, adds, false) == ROOM_FREE ||
+          room_for_queue(x, t, adds, true) == ROOM_FREE) &&
          room_for_queue(x, t, may_grow, false) != ROOM_SPENT))
         return true;
     for (const struct queued *q = t->first; q != NULL; q = q->next) {
@@ -230,6 +241,28 @@ bool admit_transaction(struct exec *x, const struct transaction *t)
     }
     counter_add(x->counters, oom_refused, 1);
     return false;
+}
+
+/* ---- requests for several nodes ---- */
+
+static bool writes_fit(struct exec *x, const struct planned_write *writes, size_t len, bool precise)
+{
+    struct estimate e;
+    bool some = false;
+
+    estimate_begin(&e, x, precise);
+    for (const struct planned_write *w = writes; w < writes + len; w++) {
+        e.db = w->db;
+        if (w->growth.adds || precise)
+            estimate_key(&e, w->name, w->growth.bytes, w->growth.replaces);
+        some |= w->growth.adds;
+    }
+    return !some || store_room_for(&e.need, x->local, x->now) == ROOM_FREE;
+}
+
+bool admit_writes(struct exec *x, const struct planned_write *writes, size_t len)
+{
+    return len == 0 || writes_fit(x, writes, len, false) || writes_fit(x, writes, len, true);
 }
 
 /* ---- several workers ---- */

@@ -24,6 +24,8 @@ void admission_call(struct exec *x, const struct command *command, struct reques
 bool admit_move(struct exec *x, const struct request *rq);
 /* For MSET and MSETEX: returns true if all values fit. Otherwise, replies with an error. */
 bool admit_values(struct exec *x, const struct request *rq, struct key_words keys);
+/* Returns true if one of these keys is too long, alone or with its value. */
+bool admission_is_too_long(const struct exec *x, const struct request *rq, struct key_words keys);
 /* Returns true if the values are so large that the overdraft would not suffice if other workers took their
  * room after admit_values(). The request must then run alone. */
 bool admission_needs_to_be_alone(const struct exec *x, const struct request *rq);
@@ -35,6 +37,26 @@ bool admission_may_overdraw(struct exec *x, const struct command *command, const
 unsigned admission_concurrency(struct exec *x, const struct command *command, const struct request *rq);
 /* Returns true if the transaction may begin. If it is split between nodes, only this node's share counts. */
 bool admit_transaction(struct exec *x, const struct transaction *t);
+
+/* What a write does to the memory of one key. */
+struct key_growth {
+    bool adds;      /* the command adds data, so it needs room */
+    bool replaces;  /* it frees the old value */
+    uint32_t bytes; /* an estimate, without the bytes that it copies from other keys */
+};
+struct planned_write {
+    uint8_t db;
+    struct slice name;
+    struct key_growth growth;
+};
+
+/* Returns the growth of the request's key with this number. */
+struct key_growth admission_growth(const struct command *command, const struct request *rq, uint32_t n);
+/* Returns true if all these writes fit. A node asks this when it locks its keys of a request for several
+ * nodes. */
+bool admit_writes(struct exec *x, const struct planned_write *writes, size_t len);
+/* Returns true if the current request was admitted in this way. It may then use the whole overdraft. */
+bool admission_is_granted(const struct exec *x);
 
 /* A script or transaction whose writes are executed one after another. */
 struct admission {

@@ -179,7 +179,7 @@ bool backup_admits(struct exec *x, const struct command *c, const struct request
 
 /* ---- the standby ---- */
 
-static bool lacks_replica(struct server *server)
+bool standby_refuses_writes(struct server *server)
 {
     struct protection p;
 
@@ -197,7 +197,7 @@ void standby_update_mode(struct server *server, instant steady)
         return;
     atomic_store_explicit(&server->standby_looked_ms, steady.ms, memory_order_relaxed);
     is_set = (atomic_load_explicit(&server->modes, memory_order_relaxed) & SERVER_STANDBY) != 0;
-    if (is_set == (journal_is_behind(server->journal) || lacks_replica(server)))
+    if (is_set == (journal_is_behind(server->journal) || standby_refuses_writes(server)))
         return;
     if (is_set)
         atomic_fetch_and_explicit(&server->modes, ~(unsigned)SERVER_STANDBY, memory_order_relaxed);
@@ -229,13 +229,13 @@ bool standby_admits(struct exec *x, const struct command *c, const struct reques
 {
     if (!request_writes_key(x, c, rq, is_kept_here))
         return true;
-    if (!lacks_replica(x->server)) {
+    if (!standby_refuses_writes(x->server)) {
         if (!journal_is_behind(x->server->journal) || x->worker->finishing)
             return true;
         if (waits_for_standby(x))
             return false;
     }
     counter_add(x->counters, standby_writes_refused, 1);
-    refuse(x, rq, "NOREPLICAS", "Not enough good replicas to write.");
+    refuse(x, rq, "NOREPLICAS", NOREPLICAS_TEXT);
     return false;
 }

@@ -37,6 +37,9 @@ bool request_writes_key(struct exec *x, const struct command *command, const str
 bool disk_admits(struct exec *x, const struct command *command, const struct request *rq);
 bool standby_admits(struct exec *x, const struct command *command, const struct request *rq,
                     key_counts *is_kept_here);
+/* Returns true if min-replicas-to-write forbids writes of this node's kept keys now. */
+bool standby_refuses_writes(struct server *server);
+#define NOREPLICAS_TEXT "Not enough good replicas to write."
 /* Returns true if the request waits, like in standby_admits(). It never gets an error. */
 bool standby_delays(struct exec *x, const struct command *command, const struct request *rq,
                     key_counts *is_kept_here);

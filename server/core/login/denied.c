@@ -24,7 +24,10 @@ static enum denial_context context_of(const struct exec *x)
 
 void denied(struct exec *x, enum denial_reason reason, struct slice object, struct slice user)
 {
-    static const char *const whats[] = {"command", "key", "channel", "password"};
+    static const char *const whats[] = {[DENIED_COMMAND] = "command",
+                                        [DENIED_KEY] = "key",
+                                        [DENIED_CHANNEL] = "channel",
+                                        [DENIED_DATABASE] = "database"};
     char client[SESSION_LINE_MAX], name[SESSION_TEXT_MAX + 1];
     struct denial denial = {
         .reason = reason, .context = context_of(x), .object = object, .user = name, .client = client};

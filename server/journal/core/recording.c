@@ -174,14 +174,7 @@ void recording_drop(const struct journal *j, struct records *to, const struct ke
  * times. */
 static uint64_t count_to_check(const uint8_t *image)
 {
-    uint32_t count;
-
-    if (image == NULL || (image[1] & COLLECTION_TIMED))
-        return 0;
-    if (image[0] != COLLECTION_STREAM)
-        return collection_count(image) + UINT64_C(1);
-    memcpy(&count, image + offsetof(struct stream, count), sizeof count); /* the log does not align it */
-    return count + UINT64_C(1);
+    return image == NULL || (image[1] & COLLECTION_TIMED) ? 0 : collection_count(image) + UINT64_C(1);
 }
 
 /* Call it after put_key(). */

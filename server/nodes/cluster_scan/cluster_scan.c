@@ -186,14 +186,16 @@ static enum cluster_scan_result run_in_turns(struct exec *x, struct gather *g)
 
 /* ---- for a script or transaction ---- */
 
-/* No other worker stores items while the script runs. */
-static void await_own_moves(struct worker *w, int64_t max_ms)
+/* No other worker stores items while the script runs. If a wait was too short for a long answer, the rest of
+ * that answer has delayed the last round, so this wait is longer. */
+static void await_own_moves(struct exec *x, struct cluster_scan *c, int64_t max_ms)
 {
     struct unpacked *p;
 
-    move_await_all(w, max_ms);
-    while ((p = unpacker_next(w->server->handover->unpacker)) != NULL)
-        take_store_unpacked(w, p);
+    move_await_all(x->worker, x->restarts ? MIN(max_ms / GIVE_WAY_PART + 2 * c->round_ms, max_ms) : max_ms);
+    while ((p = unpacker_next(x->server->handover->unpacker)) != NULL)
+        take_store_unpacked(x->worker, p);
+    c->asked = clock_steady();
 }
 
 /* The obstacle may stay for as long as the script or transaction stops this node. So the request is undone,
@@ -235,7 +237,7 @@ static enum cluster_scan_result run_at_once(struct exec *x, struct gather *g)
         if (c->tries > TRIES_WITHOUT_PAUSE && lost_ms > max_ms)
             return fail(x, unserved);
         if (end == ROUND_MOVING)
-            await_own_moves(x->worker, x->restarts ? max_ms / GIVE_WAY_PART : max_ms);
+            await_own_moves(x, c, max_ms);
         if (c->tries > TRIES_WITHOUT_PAUSE)
             nanosleep(&rest, NULL);
     }

@@ -345,7 +345,6 @@ static bool end_locks(struct key_locks *locks, instant now)
     enum { MAX_WAIT_MS = 20, CLOSES_AFTER_MS = 600, OPENS_AFTER_MS = 1500 };
 
     key_locks_close(locks, (instant){0}, (instant){INT64_MAX});
-    (void)key_locks_sweep(locks, now, NULL, NULL);
     while (key_locks_some(locks) && since(clock_steady(), now).ms < MAX_WAIT_MS)
         nanosleep(&(struct timespec){.tv_nsec = 200 * 1000}, NULL);
     if (!key_locks_some(locks))

@@ -22,11 +22,11 @@ static bool run(struct worker *w, const struct inbound *inbound, unsigned i, uns
     return stages_run_at_once(x, e, modes);
 }
 
-static bool pushes_to_borrowed_key(struct worker *w, struct entry *e)
+static bool has_borrowed_key(struct worker *w, struct entry *e)
 {
     const struct routes *r = w->routes.routes;
 
-    return e->command != NULL && e->command->pushes && e->key.data != NULL && r != NULL &&
+    return e->command != NULL && e->key.data != NULL && r != NULL &&
            routes_holder(r, entry_slot(e)) == ROUTE_HERE &&
            key_holder(w, &e->key, entry_slot(e)) < ROUTE_HERE;
 }
@@ -63,7 +63,7 @@ void inbound_run_bundle(struct worker *w, struct inbound *inbound, unsigned firs
         w->growth.stops_answer = false;
         if (*status != PEER_OK) {
             out_cut(out, at + PEER_RESULT_HEAD, pins);
-            len = *status == PEER_ALONE && pushes_to_borrowed_key(w, &w->batch->entries[i]);
+            len = *status == PEER_ALONE && has_borrowed_key(w, &w->batch->entries[i]);
             out_append(out, &(uint8_t){PEER_BORROWED}, len);
         }
         if (!out->failed)

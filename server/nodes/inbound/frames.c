@@ -22,6 +22,7 @@
 #include "server/nodes/inbound/peer_commands.h"
 #include "server/nodes/inbound/forwarded_transaction.h"
 #include "server/net/group_io.h"
+#include "server/nodes/remote/ask/forward.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/queue.h"
 #include "server/nodes/remote/news/script_text.h"
@@ -119,7 +120,7 @@ static inline enum parse_status add_request(struct batch *b, const struct peer_h
     asked->header = *header;
     asked->status = PEER_OK;
     asked->parts = 0;
-    asked->has_waited = asked->is_queued = false;
+    asked->has_waited = asked->is_queued = asked->lacks_lock = false;
     e->status = PARSE_DONE;
     e->repeats = false;
     b->words_len += e->request.argc;
@@ -299,7 +300,7 @@ static enum took take_frame(struct worker *w, struct inbound *inbound, const str
     if (!inbound->proven)
         return inbound_greet(w, inbound, header, body) ? TOOK_OTHER : TOOK_BROKEN;
     if (header->kind == PEER_UNLOCK) {
-        key_locks_release(w->server->key_locks, (struct lock_id){inbound->node, header->epoch});
+        key_locks_release(w->server->key_locks, span_id(header->epoch));
         return TOOK_OTHER;
     }
     if (inbound->ends) {
@@ -451,10 +452,12 @@ static bool lacks_joint_node(struct worker *w)
 }
 
 /* Without this, the other node would think that the key is moving, and go on asking. */
-static void put_cut_off(struct worker *w, const struct entry *e, struct out *out)
+static void put_cut_off(struct worker *w, const struct entry *e, const struct asked *asked, struct out *out)
 {
-    if (serving_is_cut_off(&w->server->serving) || routes_are_long_unserved(w) ||
-        (lacks_joint_node(w) && needs_joint_node(&w->exec, e)))
+    if (asked->is_blocked)
+        out_append(out, &(uint8_t){PEER_BLOCKED}, 1);
+    else if (serving_is_cut_off(&w->server->serving) || routes_are_long_unserved(w) ||
+             (lacks_joint_node(w) && needs_joint_node(&w->exec, e)))
         out_append(out, &(uint8_t){PEER_CUT_OFF}, 1);
 }
 
@@ -478,6 +481,8 @@ static bool answer(struct worker *w, const struct inbound *inbound, struct entry
     x->first_key = e->key;
     if (s->producer != NULL)
         ; /* the request has waited in the middle of its work */
+    else if (asked->lacks_lock)
+        forward_tell_unknown(x, &e->request);
     else if (asked->header.kind == PEER_TRANSACTION)
         inbound_transaction(x, e);
     else if (asked->header.kind == PEER_LOCK)
@@ -495,6 +500,7 @@ static bool answer(struct worker *w, const struct inbound *inbound, struct entry
         out_cut(out, mark, pins);
         return true;
     }
+    lock_share_done(w, asked);
     if (s->outcome != PARK_FRESH) {
         s->outcome = PARK_FRESH;
         if (protect_turns_away(x) && asked->status == PEER_OK && !out->failed) {
@@ -512,7 +518,7 @@ static bool answer(struct worker *w, const struct inbound *inbound, struct entry
     if (asked->status != PEER_OK && !out->failed)
         out_cut(out, mark + INBOUND_ANSWER_HEAD, pins);
     if (asked->status == PEER_NOT_MINE)
-        put_cut_off(w, e, out);
+        put_cut_off(w, e, asked, out);
     if (s->modes & SESSION_TRACKING)
         tracked_put_reads(s, asked, out);
     inbound_end_answer(w, out, mark, pinned, asked);
@@ -663,7 +669,7 @@ static unsigned execute(struct worker *w, struct inbound *inbound, struct dispat
         i += asked->parts;
         if (is_of_round(&asked->header) && !(asked->header.marks & PEER_IN_ROUND))
             round_order_begin(&inbound->round_order);
-        if (inbound_is_late(w, &asked->header)) {
+        if (inbound_is_late(w, &asked->header) || !lock_share_admits(x, asked, e)) {
             inbound_put_status(x->out, w, &asked->header, PEER_LATE);
             note_order(x, inbound, e, asked, inbound_line(x, asked, e), false);
             continue;
@@ -733,8 +739,8 @@ static unsigned execute_batch(struct worker *w, struct inbound *inbound, struct 
     if ((is_void = batch_is_void(w, true)))
         replace_answers(w, inbound, done, mark, pins);
     (void)batch_leave(w, true, is_void);
-    for (unsigned i = 0; i < done; i++)
-        counter_add(x->counters, forward_served, w->batch->asked[i].header.kind != PEER_LOCK);
+    for (const struct asked *a = w->batch->asked; a < w->batch->asked + done; a++)
+        counter_add(x->counters, forward_served, a->header.kind != PEER_LOCK && !a->lacks_lock);
     return done;
 }
 
@@ -810,6 +816,7 @@ static enum dispatch_status serve_again(struct worker *w, struct conn *c, struct
     remote->asked.status = PEER_OK;
     enter(w, &c->session);
     declare(x, &b->entries[0]);
+    lock_share_resume(w, &remote->asked);
     /* no other request uses this session afterwards */
     (void)answer(w, inbound, &b->entries[0], &remote->asked);
     if ((is_void = c->session.parked == PARK_NOT && batch_is_void(w, true))) {

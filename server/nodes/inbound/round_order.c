@@ -28,7 +28,10 @@ static void add_request(struct effects *effects, const struct command *c, const 
         return;
     effects->pushes |= c->pushes;
     effects->writes |= (c->flags & CMD_WRITE) && !c->pushes;
-    keys_each(effects->x, c, rq, add_key, effects);
+    if (command_is_script(c) && !hooks.script_keeps_to_keys(effects->x, c, rq))
+        memset(effects->keys, 0xff, sizeof effects->keys);
+    else
+        keys_each(effects->x, c, rq, add_key, effects);
 }
 
 static void add_transaction(struct effects *effects, struct slice body)

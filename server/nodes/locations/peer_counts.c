@@ -48,7 +48,7 @@ struct peer {
     struct out backlog;   /* the rest of this stream begins at backlog.sent */
     uint64_t confirmed;   /* a version */
     uint64_t call;        /* the number of the open message, or 0 */
-    instant called;
+    instant called, silence_ended;
     bool is_silent, waits_for_tick;
     bool needs_check; /* it has begun a new stream, perhaps because it had forgotten this node */
 };
@@ -399,6 +399,17 @@ bool peer_counts_has_receiver(struct peer_counts *c, const struct node_id *peer,
     return has_some;
 }
 
+bool peer_counts_was_silent(struct peer_counts *c, const struct node_id *peer, instant from)
+{
+    const struct peer *p;
+    bool was_silent;
+
+    pthread_rwlock_rdlock(&c->lock);
+    was_silent = (p = find_peer(c, peer)) == NULL || p->is_silent || !is_before(p->silence_ended, from);
+    pthread_rwlock_unlock(&c->lock);
+    return was_silent;
+}
+
 void peer_counts_list(struct peer_counts *c, enum count_kind kind, struct slice pattern, struct out *to)
 {
     size_t mark = out_mark(to), listed = 0;
@@ -530,6 +541,8 @@ static void shorten_backlog(struct out *b, size_t len)
 
 static void take_answer(struct peer *p, const struct counts_call *call, struct slice answer)
 {
+    if (p->is_silent)
+        p->silence_ended = clock_steady();
     p->is_silent = false;
     if (!answer.data[0]) {
         p->waits_for_tick = p->sent.offset == 0; /* it may refuse the next stream, too */

@@ -42,6 +42,8 @@ void peer_counts_tick(struct peer_counts *counts, instant now);
 void peer_counts_set(struct peer_counts *counts, enum count_kind kind, struct slice name, uint32_t count);
 uint64_t peer_counts_version(const struct peer_counts *counts);
 uint64_t peer_counts_confirmed(const struct peer_counts *counts);
+/* Returns true if changes may have been confirmed without this peer, at this time or later. */
+bool peer_counts_was_silent(struct peer_counts *counts, const struct node_id *peer, instant from);
 
 /* ---- the counts of its peers ---- */
 

@@ -2,9 +2,11 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
 
 #include <utlist.h>
 
+#include "protocol/peer.h"
 #include "server/base/check.h"
 #include "server/base/lock.h"
 #include "server/base/pages.h"
@@ -12,6 +14,7 @@
 
 enum {
     SWEEP_MS = 10,
+    ASK_AGAIN_MS = 100,
     SUSPICIOUS_MS = 2 * KEY_LOCKS_LOOK_MS, /* most locks end much earlier */
     STUCK_MS = 200                         /* see rule 1 */
 };
@@ -27,11 +30,11 @@ struct lock_entry {
     struct lock_id id;
     UT_hash_handle hh;
     enum lock_kind kind;
-    bool is_granted, is_stuck;
+    bool is_granted, is_stuck, is_blocked, is_blocked_elsewhere, had_share, can_restart;
     uint64_t place; /* in the order of arrival */
-    uint64_t waiter;
+    uint64_t waiter, growth, coordinator, version;
     const void *link;
-    instant granted_at, until;
+    instant granted_at, until, asks_at;
     uint64_t *nodes;
     size_t nodes_len, holds_len;
     struct key_hold holds[]; /* followed by the nodes */
@@ -43,7 +46,7 @@ struct key_locks {
     pthread_mutex_t mutex;
     struct lock_entry *entries; /* by id, and in the order of arrival */
     unsigned scripts, stuck_spans;
-    uint64_t places;
+    uint64_t places, growth;
     instant closed_from, closed_until, swept;
     void (*wake)(void *arg, uint64_t waiter);
     void *wake_arg;
@@ -51,12 +54,13 @@ struct key_locks {
 
 struct key_locks *key_locks_new(void (*wake)(void *arg, uint64_t waiter), void *arg)
 {
-    struct key_locks *l = pages_reserve_struct(sizeof *l);
+    struct key_locks *l;
+    uint64_t first;
 
-    if (l == NULL)
+    if (getrandom(&first, sizeof first, 0) != sizeof first || (l = pages_reserve_struct(sizeof *l)) == NULL)
         return NULL;
     pthread_mutex_init(&l->mutex, NULL);
-    l->tokens = (uint64_t)clock_now_us(); /* other nodes may still have locks of an earlier process */
+    l->tokens = first;
     l->wake = wake;
     l->wake_arg = arg;
     return l;
@@ -82,7 +86,7 @@ void key_locks_free(struct key_locks **locks)
 
 uint64_t key_locks_token(struct key_locks *l)
 {
-    return atomic_fetch_add_explicit(&l->tokens, 1, memory_order_relaxed) & (UINT64_MAX >> 8);
+    return atomic_fetch_add_explicit(&l->tokens, 1, memory_order_relaxed) % PEER_LOCK_TOKEN + 1;
 }
 
 /* ---- conflicts ---- */
@@ -115,11 +119,25 @@ static const struct key_hold *later_hold(const struct key_hold *h)
     return h->prev->next == h ? h->prev : NULL;
 }
 
+static bool covers(const struct key_hold *h, struct locked_key key)
+{
+    return clashes(h, key) && is_granted_span(h->entry) && h->entry->id.token != key.own_span;
+}
+
 static bool is_covered(struct key_locks *l, struct locked_key key)
 {
     const struct key_hold *h = oldest_hold(l, key.hash);
 
-    while (h != NULL && !(clashes(h, key) && is_granted_span(h->entry)))
+    while (h != NULL && !covers(h, key))
+        h = later_hold(h);
+    return h != NULL;
+}
+
+static bool is_blocked(struct key_locks *l, struct locked_key key)
+{
+    const struct key_hold *h = oldest_hold(l, key.hash);
+
+    while (h != NULL && !(covers(h, key) && h->entry->is_blocked))
         h = later_hold(h);
     return h != NULL;
 }
@@ -168,6 +186,13 @@ bool key_locks_cover(struct key_locks *l, struct locked_key key)
     return is_covered(l, key);
 }
 
+bool key_locks_block(struct key_locks *l, struct locked_key key)
+{
+    LOCKED(&l->mutex);
+
+    return is_blocked(l, key);
+}
+
 /* ---- entries ---- */
 
 static struct lock_entry *find(const struct key_locks *l, struct lock_id id)
@@ -202,8 +227,12 @@ static struct lock_entry *add(struct key_locks *l, const struct lock_request *rq
 
     if (e == NULL)
         return NULL;
-    *e = (struct lock_entry){
-        .id = rq->id, .kind = rq->kind, .place = l->places++, .link = rq->link, .nodes_len = rq->nodes_len};
+    *e = (struct lock_entry){.id = rq->id,
+                             .kind = rq->kind,
+                             .place = l->places++,
+                             .coordinator = rq->coordinator,
+                             .link = rq->link,
+                             .nodes_len = rq->nodes_len};
     HASH_ADD(hh, l->entries, id, sizeof e->id, e);
     if (e->hh.tbl == NULL) {
         free(e);
@@ -226,16 +255,10 @@ static void wake_if_ready(struct key_locks *l, struct lock_entry *e)
     e->waiter = 0;
 }
 
-static void remove_entry(struct key_locks *l, struct lock_entry *e)
+static void remove_holds(struct key_locks *l, struct lock_entry *e)
 {
-    bool concerns_scripts = l->scripts > 0;
     bool is_in_the_way = e->is_granted || e->place + 1 < l->places;
 
-    HASH_DEL(l->entries, e);
-    l->scripts -= e->kind == LOCK_OF_SCRIPT;
-    l->stuck_spans -= e->is_stuck;
-    if (is_granted_span(e))
-        CHECK(l->filter.granted-- > 0);
     for (struct key_hold *h = e->holds; h < e->holds + e->holds_len; h++) {
         struct key_hold *first = *bucket_of(l, h->key.hash);
 
@@ -248,6 +271,21 @@ static void remove_entry(struct key_locks *l, struct lock_entry *e)
                 wake_if_ready(l, h->entry);
         }
     }
+    l->growth -= e->growth;
+    e->growth = e->holds_len = 0;
+}
+
+static void remove_entry(struct key_locks *l, struct lock_entry *e)
+{
+    bool concerns_scripts = l->scripts > 0;
+
+    HASH_DEL(l->entries, e);
+    l->scripts -= e->kind == LOCK_OF_SCRIPT;
+    l->stuck_spans -= e->is_stuck;
+    l->filter.blocked -= e->is_blocked;
+    if (is_granted_span(e))
+        CHECK(l->filter.granted-- > 0);
+    remove_holds(l, e);
     for (struct lock_entry *other = concerns_scripts ? l->entries : NULL; other != NULL;
          other = other->hh.next)
         wake_if_ready(l, other);
@@ -260,11 +298,12 @@ static bool is_closed(const struct key_locks *l, instant now)
 }
 
 /* A waiter's keys may have changed since its entry was made, because some of them have moved. */
-static bool is_any_covered(struct key_locks *l, const struct lock_request *rq)
+static bool has_key(struct key_locks *l, const struct lock_request *rq,
+                    bool (*is_such)(struct key_locks *l, struct locked_key key))
 {
     size_t i = 0;
 
-    while (i < rq->keys_len && !is_covered(l, rq->keys[i]))
+    while (i < rq->keys_len && !is_such(l, rq->keys[i]))
         i++;
     return i < rq->keys_len;
 }
@@ -272,9 +311,10 @@ static bool is_any_covered(struct key_locks *l, const struct lock_request *rq)
 enum lock_result key_locks_take(struct key_locks *l, const struct lock_request *rq, instant now)
 {
     struct lock_entry *e;
+    bool blocked;
     LOCKED(&l->mutex);
 
-    if (rq->kind == LOCK_OF_WAITER && !is_any_covered(l, rq))
+    if (rq->kind == LOCK_OF_WAITER && !has_key(l, rq, is_covered))
         return LOCK_GRANTED;
     if ((rq->kind == LOCK_OF_SPAN && is_closed(l, now)) ||
         ((e = find(l, rq->id)) == NULL && (e = add(l, rq)) == NULL))
@@ -285,17 +325,30 @@ enum lock_result key_locks_take(struct key_locks *l, const struct lock_request *
     }
     if (e->is_granted)
         return LOCK_GRANTED;
-    e->until = after(now, rq->lease);
+    e->until = after(now, rq->max_wait);
     if (rq->kind != LOCK_OF_WAITER && has_turn(l, e)) {
         e->is_granted = true;
         e->granted_at = now;
+        e->until = after(now, rq->lease);
+        e->asks_at = after(now, (span){KEY_LOCKS_ASK_MS});
+        e->version = rq->version;
+        e->can_restart = rq->can_restart;
         e->waiter = 0;
+        l->growth += e->growth = rq->growth;
         l->filter.granted += e->kind == LOCK_OF_SPAN;
         return LOCK_GRANTED;
     }
-    if ((e->waiter = rq->waiter) == 0)
+    blocked = l->filter.blocked > 0 && has_key(l, rq, is_blocked);
+    if ((e->waiter = rq->waiter) == 0 || blocked)
         remove_entry(l, e);
-    return LOCK_BUSY;
+    return blocked ? LOCK_BLOCKED : LOCK_BUSY;
+}
+
+uint64_t key_locks_growth(struct key_locks *l)
+{
+    LOCKED(&l->mutex);
+
+    return l->growth;
 }
 
 bool key_locks_have(struct key_locks *l, struct lock_id id)
@@ -312,6 +365,15 @@ void key_locks_release(struct key_locks *l, struct lock_id id)
 
     if ((e = find(l, id)) != NULL)
         remove_entry(l, e);
+}
+
+void key_locks_free_keys(struct key_locks *l, uint64_t token)
+{
+    struct lock_entry *e;
+    LOCKED(&l->mutex);
+
+    if ((e = find(l, span_id(token))) != NULL)
+        remove_holds(l, e);
 }
 
 /* ---- keys that move, and nodes that fail ---- */
@@ -350,33 +412,91 @@ void key_locks_lose_link(struct key_locks *l, const void *link, instant until)
         if (e->link != link)
             continue;
         e->link = NULL;
-        if (is_before(until, e->until))
+        if (!e->is_granted && is_before(until, e->until))
             e->until = until;
     }
 }
 
-unsigned key_locks_sweep(struct key_locks *l, instant now, bool (*has_failed)(void *arg, uint64_t node),
-                         void *arg)
+struct span_state key_locks_look(struct key_locks *l, uint64_t token, bool brings_share)
+{
+    struct span_state state;
+    struct lock_entry *e;
+    LOCKED(&l->mutex);
+
+    if ((e = find(l, span_id(token))) == NULL)
+        return (struct span_state){0};
+    state = (struct span_state){.exists = true,
+                                .is_granted = e->is_granted,
+                                .is_blocked = e->is_blocked,
+                                .had_share = e->had_share,
+                                .version = e->version};
+    e->had_share |= brings_share;
+    return state;
+}
+
+void key_locks_release_old(struct key_locks *l, uint64_t token, uint64_t place)
+{
+    struct lock_entry *e;
+    LOCKED(&l->mutex);
+
+    if ((e = find(l, span_id(token))) != NULL && e->place == place)
+        remove_entry(l, e);
+}
+
+void key_locks_renew(struct key_locks *l, uint64_t token, instant until, bool is_blocked)
+{
+    struct lock_entry *e;
+    LOCKED(&l->mutex);
+
+    if ((e = find(l, span_id(token))) == NULL || !e->is_granted)
+        return;
+    e->until = until;
+    e->is_blocked_elsewhere = is_blocked;
+}
+
+/* Returns true if the span has ended. */
+static bool look_after(struct key_locks *l, struct lock_entry *e, instant now,
+                       enum span_verdict (*judge)(void *arg, const struct old_span *s), void *arg)
+{
+    struct old_span s = {.token = e->id.token,
+                         .place = e->place,
+                         .was_blocked = e->is_blocked,
+                         .coordinator = e->coordinator,
+                         .nodes = e->nodes,
+                         .nodes_len = e->nodes_len,
+                         .can_restart = e->can_restart,
+                         .has_lost_link = e->coordinator != 0 && e->link == NULL,
+                         .is_overdue = !is_before(now, e->until),
+                         .needs_news = !is_before(now, e->asks_at)};
+    enum span_verdict verdict = judge(arg, &s);
+
+    if (s.needs_news)
+        e->asks_at = after(now, (span){ASK_AGAIN_MS});
+    if (!e->is_stuck && since(now, e->granted_at).ms >= STUCK_MS) {
+        e->is_stuck = true;
+        l->stuck_spans++;
+    }
+    l->filter.blocked -= e->is_blocked;
+    e->is_blocked = verdict == SPAN_WAITS_FOR_FAILED_NODE || e->is_blocked_elsewhere;
+    l->filter.blocked += e->is_blocked;
+    return verdict == SPAN_HAS_ENDED;
+}
+
+unsigned key_locks_sweep(struct key_locks *l, instant now,
+                         enum span_verdict (*judge)(void *arg, const struct old_span *s), void *arg)
 {
     struct lock_entry *e, *next;
     unsigned removed = 0;
     LOCKED(&l->mutex);
 
-    if (has_failed != NULL && since(now, l->swept).ms < SWEEP_MS)
+    if (since(now, l->swept).ms < SWEEP_MS)
         return 0;
-    if (has_failed != NULL)
-        l->swept = now;
+    l->swept = now;
     for (e = l->entries; e != NULL; e = next) {
-        bool is_suspicious =
-            has_failed != NULL && e->is_granted && since(now, e->granted_at).ms >= SUSPICIOUS_MS;
+        bool is_old_span = is_granted_span(e) && since(now, e->granted_at).ms >= SUSPICIOUS_MS;
 
         next = e->hh.next;
-        if (is_granted_span(e) && !e->is_stuck && since(now, e->granted_at).ms >= STUCK_MS) {
-            e->is_stuck = true;
-            l->stuck_spans++;
-        }
-        if ((e->kind == LOCK_OF_SCRIPT && e->is_granted) ||
-            (is_before(now, e->until) && !(is_suspicious && has_node(e, has_failed, arg))))
+        if (is_old_span ? !look_after(l, e, now, judge, arg) : e->is_granted || is_before(now, e->until))
             continue;
         removed += e->is_granted;
         remove_entry(l, e);

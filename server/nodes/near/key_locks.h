@@ -7,11 +7,13 @@
  *   LOCK_OF_WAITER   an ordinary request that waits for a span. It only keeps later spans from overtaking it
  *
  * Rules:
- * (1) Spans and scripts get their locks in the order in which they began to wait, so none starves. But while
- * a span is stuck, for example because its write waits for a frozen standby, scripts hold up no other spans.
- * (2) An ordinary request takes no time, so it only waits for locks that were granted, and needs no entry
- *     otherwise.
- * (3) An entry expires, unless it belongs to a running script. Only key_locks_sweep() notices this.
+ * 1. Spans and scripts get their locks in the order in which they began to wait, so none starves. But while
+ *    a span is stuck, for example because its write waits for a frozen standby, scripts hold up no others.
+ * 2. An ordinary request takes no time, so it only waits for locks that were granted, and needs no entry
+ *    otherwise.
+ * 3. An entry that waits expires. What becomes of a span's locks is up to the caller of key_locks_sweep().
+ * 4. Nothing queues up behind a *blocked* span, which waits for a failed node. Otherwise, it would hold up
+ *    the other keys of those requests, too.
  *
  * Any thread may call these functions. Times are those of the steady clock. */
 #ifndef CORRAL_KEY_LOCKS_H
@@ -22,23 +24,35 @@
 
 #include "server/base/clock.h"
 
-enum { KEY_LOCKS_BUCKETS = 1 << 15, KEY_LOCKS_LOOK_MS = 25 /* how often a waiter has to look again */ };
+enum {
+    KEY_LOCKS_BUCKETS = 1 << 15,
+    KEY_LOCKS_LOOK_MS = 25, /* how often a waiter has to look again */
+    KEY_LOCKS_ASK_MS = 250, /* from this age on, a span needs news */
+};
 
 struct key_locks;
 
 /* The beginning of struct key_locks, which every request reads. */
 struct key_locks_filter {
     _Atomic uint32_t granted; /* how many spans have locks */
+    _Atomic uint32_t blocked; /* how many of these are blocked */
     alignas(64) struct key_hold *_Atomic buckets[KEY_LOCKS_BUCKETS];
 };
 
 struct lock_id {
-    uint64_t node, token; /* node_id_mark() of the coordinator, or a small number for the other kinds */
+    enum : uint64_t { ID_OF_SESSION, ID_OF_KEY, ID_OF_SPAN } of;
+    uint64_t token;
 };
+
+static inline struct lock_id span_id(uint64_t token)
+{
+    return (struct lock_id){ID_OF_SPAN, token};
+}
 
 struct locked_key {
     uint64_t hash;
     bool writes;
+    uint64_t own_span; /* the token of a span whose lock does not count, or 0 */
 };
 
 #define LOCK_POLLS UINT64_MAX /* a waiter that cannot be woken */
@@ -50,15 +64,21 @@ struct lock_request {
     size_t keys_len;
     const uint64_t *nodes; /* all nodes of a span */
     size_t nodes_len;
+    uint64_t coordinator; /* node_id_mark() of the span's coordinator, or 0 for this node */
+    uint64_t version;     /* of the routes by which its keys are here */
+    bool can_restart;
     const void *link; /* over which a span has come, or NULL */
     uint64_t waiter;  /* is woken when its turn may have come. 0: the request does not wait */
-    span lease;
+    span max_wait;    /* for how long it keeps its place if it does not ask again */
+    span lease;       /* for how long a span has its locks, unless key_locks_renew() changes this */
+    uint64_t growth;  /* the bytes that a span is going to add */
 };
 
 enum lock_result {
     LOCK_GRANTED,
-    LOCK_BUSY,   /* if the request has a waiter, it keeps its place */
-    LOCK_REFUSED /* the table is closed, or memory is short */
+    LOCK_BUSY,    /* if the request has a waiter, it keeps its place */
+    LOCK_BLOCKED, /* see rule 4 */
+    LOCK_REFUSED  /* the table is closed, or memory is short */
 };
 
 /* `wake` is called under the table's mutex. Returns NULL if memory is short. */
@@ -78,23 +98,60 @@ static inline bool key_locks_may_cover(const struct key_locks *locks, uint64_t h
 /* Returns true if an ordinary request has to wait before it uses this key. */
 bool key_locks_cover(struct key_locks *locks, struct locked_key key);
 
-/* Returns a token of 56 bits that this node has not used before. */
+static inline bool key_locks_some_blocked(const struct key_locks *locks)
+{
+    return ((const struct key_locks_filter *)(const void *)locks)->blocked > 0;
+}
+/* Like key_locks_cover(), but only for blocked spans. */
+bool key_locks_block(struct key_locks *locks, struct locked_key key);
+
+/* Returns a token for a span (PEER_LOCK_TOKEN). Each process counts from a random number, so no other span
+ * has it. */
 uint64_t key_locks_token(struct key_locks *locks);
 /* Call it again with the same id until the result is not LOCK_BUSY. A waiter's entry may become a script's.
  */
 enum lock_result key_locks_take(struct key_locks *locks, const struct lock_request *request, instant now);
+/* Returns the growth of all spans that have their locks. */
+uint64_t key_locks_growth(struct key_locks *locks);
 /* Returns true if there is an entry with this id. */
 bool key_locks_have(struct key_locks *locks, struct lock_id id);
 void key_locks_release(struct key_locks *locks, struct lock_id id);
 
+/* Ends the locks of a span's keys, but keeps its entry. */
+void key_locks_free_keys(struct key_locks *locks, uint64_t token);
+
+struct span_state {
+    bool exists, is_granted, is_blocked;
+    bool had_share;
+    uint64_t version;
+};
+/* `brings_share` sets had_share for the later calls. */
+struct span_state key_locks_look(struct key_locks *locks, uint64_t token, bool brings_share);
+/* Sets when the lease of a span's locks ends, and whether another node has found it blocked. */
+void key_locks_renew(struct key_locks *locks, uint64_t token, instant until, bool is_blocked);
+
 /* Returns true if a span has locked the key, and does not have this node among its own. 0 is in no span. */
 bool key_locks_pin(struct key_locks *locks, uint64_t hash, uint64_t node);
-/* Lets the entries that have come over this link expire by `until`. */
+/* Lets the waiting entries that have come over this link expire by `until`. */
 void key_locks_lose_link(struct key_locks *locks, const void *link, instant until);
-/* Removes the entries that have expired, and the locks that have lasted for a while if `has_failed` selects
- * one of their nodes. It may be NULL. Returns how many granted locks were removed. */
-unsigned key_locks_sweep(struct key_locks *locks, instant now, bool (*has_failed)(void *arg, uint64_t node),
-                         void *arg);
+
+/* A span that has had its locks for longer than most do. */
+struct old_span {
+    uint64_t token, place, coordinator;
+    const uint64_t *nodes;
+    size_t nodes_len;
+    bool can_restart, was_blocked;
+    bool has_lost_link; /* over which it has come */
+    bool is_overdue;    /* its lease is over */
+    bool needs_news;    /* it is time to ask the coordinator */
+};
+/* Like key_locks_release(), unless the span has returned its locks and taken new ones meanwhile. */
+void key_locks_release_old(struct key_locks *locks, uint64_t token, uint64_t place);
+enum span_verdict { SPAN_WORKS, SPAN_WAITS_FOR_FAILED_NODE, SPAN_HAS_ENDED };
+/* Removes the entries that have expired, and calls `judge` under the table's mutex. Returns how many spans
+ * have lost their locks. */
+unsigned key_locks_sweep(struct key_locks *locks, instant now,
+                         enum span_verdict (*judge)(void *arg, const struct old_span *s), void *arg);
 /* Grants no span its locks from `from` until `until`. This replaces earlier times. */
 void key_locks_close(struct key_locks *locks, instant from, instant until);
 

@@ -222,6 +222,11 @@ static struct plan plan_of(struct exec *x, struct entry *e, bool was_sent)
     return x->asked != NULL ? plan_for_node(x, e, joint) : plan_for_client(x, e, joint);
 }
 
+struct plan plan_ahead(struct exec *x, struct entry *e)
+{
+    return plan_of(x, e, false);
+}
+
 /* The joint node may have refused the request because it does not have this key any more. */
 static void recheck(void *x, struct slice name)
 {
@@ -301,6 +306,7 @@ static struct plan choose(struct exec *x, struct entry *e)
         locking_is_for_one(x->session))
         locking_end(x->worker, x->session); /* its keys have moved, and the joint node may need them */
     if (f != NULL && plan.where != PLAN_NODE) {
+        x->session->budget.has_failed_detour |= f->ask->through && plan.where == PLAN_PARTS;
         wait_left_goes_on_here(x);
         queue_pop(x->session);
     }
@@ -315,7 +321,7 @@ static bool lock_split(struct exec *x, const struct entry *e)
 
     if (x->session->gather != NULL)
         return true;
-    if (!locking_ready(x, e))
+    if (!locking_ready(x, e) || locking_refuses(x, e))
         return false;
     if (!locking_has_hidden_key(x->session) || t->needs_joint_node)
         return true;
@@ -366,6 +372,11 @@ bool plan_begin(struct exec *x, struct entry *e, struct request **rq, struct pla
         protection_news_note_write(x, NOBODY);
     if (is_ready(x, e, rq, plan->where))
         return true;
+    if (locking_detour(x->session) != NOBODY) {
+        *plan = plan_at(locking_detour(x->session));
+        locking_end(x->worker, x->session);
+        return true;
+    }
     if (!needed_joint_node && needs_joint_node(x, plan))
         return plan_begin(x, e, rq, plan);
     if (x->session->parked == PARK_NOT) /* the request was answered */

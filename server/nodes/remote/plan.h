@@ -38,6 +38,8 @@ static inline bool plan_is_open(const struct exec *x)
 /* Call it only while plan_is_open(). */
 void plan_end(struct exec *x, const struct command *command);
 
+/* Returns the plan of a request before its turn. The request must be one that no plan refuses. */
+struct plan plan_ahead(struct exec *x, struct entry *e);
 /* Returns true for a script that is known to need keys that it does not declare. */
 bool plan_needs_joint_node(const struct exec *x, const struct command *command, const struct request *rq);
 

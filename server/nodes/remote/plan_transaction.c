@@ -12,6 +12,7 @@
 #include "server/nodes/remote/gather/split_transaction.h"
 #include "server/nodes/remote/link/link.h"
 #include "server/nodes/remote/plan.h"
+#include "server/nodes/remote/link/detour.h"
 #include "server/nodes/remote/snapshot/snapshot.h"
 #include "server/store/eviction/keep_all.h"
 
@@ -160,6 +161,11 @@ static bool names_key_with_rule(const struct exec *x, const struct transaction *
     return false;
 }
 
+static bool writes(const struct queued *q)
+{
+    return command_flags(q->command, &q->request) & CMD_WRITE;
+}
+
 /* Returns true if each node should execute its part, although the joint node could execute the whole. This
  * takes less time and spreads the load, but a failure may leave it half done. A key with a rule
  * of herd-protect is a copy, so it stays at its node, too. */
@@ -169,7 +175,9 @@ static bool prefers_split(const struct exec *x, const struct transaction *t)
 
     if (how == TOGETHER || !uses_whole_values(t))
         return false;
-    return how == SPLIT || (!names_kept_key(x, t) && (fills_cache(t) || names_key_with_rule(x, t)));
+    if (names_kept_key(x, t))
+        return how == SPLIT && !transaction_has(t, writes);
+    return how == SPLIT || fills_cache(t) || names_key_with_rule(x, t);
 }
 
 static bool may_be_split(struct exec *x, const struct transaction *t)
@@ -218,6 +226,9 @@ static struct plan plan_of_share(struct exec *x, const struct transaction *t)
 {
     struct key_place place = place_of(x, t, false);
 
+    if (!t->is_share && !place.many_holders && place.holder < ROUTE_HERE &&
+        (x->asked->header.flags & PEER_HOPS) == HOPS_BY_ANOTHER)
+        return plan_at(place.holder);
     if (!keys_are_here(&place) ||
         (everywhere_in_queue(t) && x->worker->routes.routes->holders[0] != ROUTE_HERE))
         return plan_hand_back(x);

@@ -46,14 +46,13 @@ static bool is_gathered(const struct queued *q)
            everywhere_now_kind(q->command, &q->request) == EVERYWHERE_GATHERED;
 }
 
-/* If memory was short, a user has no line. A bare name grants nothing. */
 size_t transaction_frame_put_user(const struct exec *x, uint8_t *body)
 {
     const struct session *s = x->session;
 
     if (!(s->modes & SESSION_LIMITED) || !transaction_has(s->transaction, is_script))
         return 0;
-    return add_mark(x, body, 0, user_word, s->user->line != NULL ? s->user->line : "?");
+    return add_mark(x, body, 0, user_word, user_line(s->user));
 }
 
 size_t transaction_frame_put(struct exec *x, uint8_t *body)

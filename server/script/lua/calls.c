@@ -458,6 +458,10 @@ static int call(lua_State *lua, bool raises)
             wrong = "ERR not enough memory";
     } else if (wrong == no_answer) {
         hints_script_fails(i->run.x, command, &rq);
+        i->run.is_undone =
+            i->run.has_written && !i->run.within_exec && restart_of(&i->run) == RESTART_WITH_UNDO;
+        if (i->run.is_undone)
+            interpreter_end(lua, i, no_answer);
     }
     if (wrong != NULL) {
         calls_push_error(lua, wrong);

@@ -59,6 +59,7 @@ struct run {
     bool has_asked_all;   /* an earlier call was for all nodes, so a restart would repeat that work */
     bool lets_go;         /* the script will pause and continue later */
     const char *ends;     /* the reason why the script must end, even if it catches errors; or NULL */
+    bool is_undone;       /* it ends, because a key has not come, and leaves no writes */
     int resp;             /* the RESP version for replies to its calls: redis.setresp() */
     int db;               /* the database of the session at the start */
     uint64_t started;     /* when the script started or last continued, in ticks (ticks.h) */

@@ -494,6 +494,9 @@ static bool may_let_go(lua_State *lua, const struct interpreter *i)
     return true;
 }
 
+/* A script that has written would be stopped halfway. So it may block the node so many times longer. */
+enum { WRITER_FACTOR = 12 };
+
 static const char cannot_wait[] =
     "ERR the script took longer than busy-reply-threshold within pcall, a coroutine, a metamethod or a "
     "transaction, where it cannot be interrupted; it was stopped";
@@ -569,7 +572,7 @@ static void look(lua_State *lua, lua_Debug *frame)
             return; /* it cannot close the gate, but it has no loop, so it ends like a transaction */
         run->lets_go = true;
         lua_yield(lua, 0);
-    } else if (threshold > 0 && ran_ms >= threshold) {
+    } else if (threshold > 0 && ran_ms / (run->has_written ? WRITER_FACTOR : 1) >= threshold) {
         counter_add(x->counters, scripts_stopped, 1);
         interpreter_end(lua, i, cannot_wait);
     }
@@ -787,7 +790,9 @@ static void run_on(struct interpreter *i, struct exec *x, const struct script_ca
     status = lua_resume(i->thread, i->run.args);
     i->run.args = 0;
     i->limit = 0;
-    if (undo != NULL)
+    if (undo != NULL && i->run.is_undone)
+        undo_fail(x, &undo);
+    else if (undo != NULL)
         undo_end(x, &undo);
     if (i->run.used.some && status == 0 && call != NULL)
         *i->run.was_of_one_slot = !i->run.used.many_slots;

@@ -30,7 +30,6 @@ static int open_boot_id(void)
     return fd;
 }
 
-/* What /proc says about the process and the machine differs from run to run. */
 /* A file without the permission to write is read-only, even if root runs the tests. */
 static bool is_refused(int directory, const char *path, int flags)
 {
@@ -52,6 +51,7 @@ WRAP(int, openat, int directory, const char *path, int flags, ...)
                                               : __real_openat(directory, path, flags, mode);
 }
 
+/* What /proc says about the process and the machine differs from run to run. */
 WRAP(int, open, const char *path, int flags, ...)
 {
     va_list more;

@@ -1,7 +1,7 @@
 """A key that is not in the database, and one with a slow query, do not end the protection of their kind. After one herd,
 nobody waits for these two."""
 from machine import sleep
-from scenarios.common.herds import READERS, Pool, herd, new_key
+from scenarios.common.herds import BURST, READERS, Pool, herd, new_key
 
 SETUP = {"nodes": 1, "preempt_max": 0.0002}
 
@@ -15,4 +15,4 @@ def play(s):
         assert herd(s, pool, "product:1", 0.8)[1] < 0.02 or turn == 0
         pool("DEL", "product:1")
         sleep(12)  # so that no fetch is under way any more
-    assert herd(s, pool, new_key(s, "product"), 0.03)[0] == 3
+    assert herd(s, pool, new_key(s, "product"), 0.03, apart=BURST)[0] == 3

@@ -1,7 +1,7 @@
 """After one herd, readers wait only if the value can come in time. The node names the rule that lets them wait longer."""
 import re
 
-from scenarios.common.herds import READERS, Pool, advice, herd, new_key
+from scenarios.common.herds import BURST, READERS, Pool, advice, herd, new_key
 
 SETUP = {"nodes": 1, "preempt_max": 0.0002, "options": {"herd-protect": "ruled*"}}
 
@@ -11,8 +11,8 @@ def play(s):
     kinds = [("quick", 0.03, 3), ("usual", 0.15, READERS), ("slow", 0.6, READERS),
              ("ruled-quick", 0.6, 1), ("ruled-slow", 1.5, READERS)]
     for kind, query, expected in kinds:
-        herd(s, pool, new_key(s, kind), query)
-        queries, delay = herd(s, pool, new_key(s, kind), query)
+        herd(s, pool, new_key(s, kind), query, apart=BURST)
+        queries, delay = herd(s, pool, new_key(s, kind), query, apart=BURST)
         assert queries == expected and delay < 0.02, (kind, queries, delay)
     assert "quick" not in advice(s)
     assert re.search(r"loads of usual:\* take 1\d\d ms, and without a rule, readers may wait 50 ms.* corral protect 'usual:\*'",

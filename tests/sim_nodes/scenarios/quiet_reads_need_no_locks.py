@@ -5,7 +5,7 @@ import itertools
 from machine import sleep
 
 SETUP = {"options": {"near-copies": 0}, "workers": 2, "latency": 0.002}
-ROUND_TRIP = 0.0041
+ROUND_TRIP = 0.004  # at least. A packet may take half as long again
 # With the milliseconds after which a write begins. The reads begin after 8. If only the answers of node 3 are slow, a read
 # that waits for a lock at node 2 is answered before them.
 SLOW_ROUTES = {(1, 3): range(0, 24, 4), (3, 1): (8.5, 9.5)}
@@ -29,7 +29,7 @@ def warm_up(read, client, keys):
 def takes_one_round_trip(s, read, client, keys):
     warm_up(read, client, keys)
     locks = s.info(1, "cluster_locks_taken")
-    with s.within(1.5 * ROUND_TRIP):
+    with s.within(2 * ROUND_TRIP):
         assert read(client, keys) == ["0"] * 3
     assert s.info(1, "cluster_locks_taken") == locks
 

@@ -17,7 +17,7 @@ def play(s):
         writer.send(["MSET", *(word for key in KEYS for word in (key, "v"))])
         counter.send(["DBSIZE"])
         flusher.write("flush_all 1000")
-        assert writer.error().startswith("CLUSTERDOWN a node that holds some of the keys does not answer")
+        assert writer.error().startswith("CLUSTERDOWN the node that has the data cannot be reached, so nothing was done")
         assert counter.error().startswith("CLUSTERDOWN a node of the cluster does not answer")
         assert flusher.line().startswith("SERVER_ERROR a node of the cluster does not answer")
     assert not s.logged("event=member_failed")

@@ -47,7 +47,9 @@ def by_two_requests(client, old, new):
     client("DEL", old)
 
 
-WAYS = [by_lmove, by_script, by_transaction, by_split_transaction, by_two_requests]
+WAYS = [by_split_transaction, by_two_requests]
+if connect(ports[0])("CONFIG", "GET", "joined-keys-max")[1] != "0":
+    WAYS += [by_lmove, by_script, by_transaction]
 
 
 def work(way, port):

@@ -12,6 +12,7 @@ from lib.client import Client  # noqa: E402
 PORT, WRITERS, ROUNDS, DEPTH = int(sys.argv[1]), 3, 40, 50
 FEW, MANY = ([f"key:{n}" for n in range(count)] for count in (20, 300))
 FIRST, LAST = FEW[0], FEW[-1]
+UNREAD = [f"unread:{n}" for n in range(20)]  # after a miss and INVALIDATE, the next value of a key may be refused as stale
 
 
 def race(write, read, is_right, writers=WRITERS):
@@ -58,7 +59,7 @@ for keys in FEW, MANY:
     race(lambda n: [mset(keys, n)], ["MGET", *keys], all_equal)
     race(lambda n: [["INCR", keys[0]], ["INCR", keys[-1]]], ["MGET", *keys], first_is_ahead)
 for delete in "DEL", "INVALIDATE":
-    race(lambda n: [mset(FEW, n), [delete, *FEW]], ["EXISTS", *FEW], lambda count: count in (0, len(FEW)))
+    race(lambda n: [mset(UNREAD, n), [delete, *UNREAD]], ["EXISTS", *UNREAD], lambda count: count in (0, len(UNREAD)))
 race(lambda n: [["SET", FIRST, n], ["SET", LAST, n], ["DEL", LAST], ["DEL", FIRST]], ["TOUCH", FIRST, *FEW[1:], LAST],
      lambda count: count != 2, writers=1)
 race(lambda n: [["SADD", FIRST, n], ["SADD", LAST, n], ["SREM", LAST, n], ["SREM", FIRST, n]], ["SDIFF", LAST, *FEW[1:-1], FIRST],

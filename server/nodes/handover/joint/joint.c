@@ -221,26 +221,30 @@ span joint_max_wait(const struct exec *x)
     return since(after(progress, (span){timeout_ms}), began);
 }
 
-/* Returns how long the request may wait in all. A home keeps the keys of a granule that is about to move,
- * and several such moves may follow each other. So the time begins again while a key waits for a move, and
- * when the request returns from another node. */
+bool joint_waits_for_move(struct exec *x, const struct command *c, const struct request *rq)
+{
+    struct moves moves = {.x = x, .routes = x->worker->routes.routes};
+
+    if (moves.routes->view->moving == 0 || !control_has_majority(x->server->control))
+        return false;
+    moves.some = x->server->notes != NULL && is_moving(moves.routes->view, 0); /* its guests go home first */
+    keys_each(x, c, rq, note_move, &moves);
+    return moves.some && since(x->steady, wait_budget_began(x)).ms < max_wait_for_moves_ms(x);
+}
+
+/* Returns how long the request may wait in all. The time begins again while a key waits for a move, and when
+ * the request returns from another node. */
 static span max_wait_of(struct exec *x, const struct command *c, const struct request *rq)
 {
     const struct session *s = x->session;
-    struct moves moves = {.x = x, .routes = x->worker->routes.routes};
     int64_t usual = option_live(x->options, cluster_forward_timeout), ms;
 
     if (s->outcome != PARK_WOKEN)
         return (span){usual};
     if ((ms = joint_short_wait(x, c, rq).ms) != 0)
         return (span){ms};
-    if (moves.routes->view->moving > 0 && control_has_majority(x->server->control)) {
-        moves.some =
-            x->server->notes != NULL && is_moving(moves.routes->view, 0); /* its guests go home first */
-        keys_each(x, c, rq, note_move, &moves);
-    }
     ms = since(x->steady, s->parked_first).ms;
-    if ((moves.some || s->park_until.ms == 0) && ms < max_wait_for_moves_ms(x))
+    if (joint_waits_for_move(x, c, rq) || (s->park_until.ms == 0 && ms < max_wait_for_moves_ms(x)))
         return (span){ms + usual};
     return (span){MAX(since(s->park_until, s->parked_first).ms, joint_max_wait(x).ms)};
 }

@@ -167,6 +167,9 @@ span joint_short_wait(struct exec *x, const struct command *c, const struct requ
 /* Returns how long the request may wait in all. Nodes may keep joining and stopping for seconds, so unless
  * one has failed, cluster-forward-timeout begins again whenever slots move. */
 span joint_max_wait(const struct exec *x);
+/* Returns true if the request gets more time for a move. A home keeps the keys of a granule that is about to
+ * move, and several such moves may follow each other. */
+bool joint_waits_for_move(struct exec *x, const struct command *c, const struct request *rq);
 /* A late script (locations/joint_keys.h) does not begin while it could not get its keys. Other scripts wait
  * only while a link ends. Returns true if the request waits. Call it before the gate, and again when the
  * request has become alone. */

@@ -267,19 +267,39 @@ static span restart_limit(const struct exec *x)
     return (span){ms > usual ? ms : usual};
 }
 
-/* Lets the script start again from its beginning, after this time. */
-static bool start_again(struct exec *x, span pause)
+/* Lets the script start again from its beginning, after this time. It may wait for `limit` in all. */
+static bool start_again_within(struct exec *x, span pause, span limit)
 {
     bool restarts = x->restarts, may;
 
     x->restarts = true;
-    exec_extend_after_fill(x);
     if ((may = exec_may_wait_for_fill(x) && !session_waits_no_more(x->session))) {
-        exec_park_look(x, restart_limit(x), after(x->steady, pause));
+        exec_park_look(x, limit, after(x->steady, pause));
         x->session->waits_for = "another-node";
     }
     x->restarts = restarts;
     return may;
+}
+
+static bool start_again(struct exec *x, span pause)
+{
+    exec_extend_after_fill(x);
+    return start_again_within(x, pause, restart_limit(x));
+}
+
+/* Asks for the keys of this call, and lets the script start again. Other requests go on until they arrive. */
+static bool start_again_with_keys(struct exec *x, const struct command *c, const struct request *rq,
+                                  struct read_ahead *ahead)
+{
+    span limit = restart_limit(x);
+
+    if (joint_waits_for_move(x, c, rq))
+        limit.ms =
+            since(x->steady, wait_budget_began(x)).ms + option_live(x->options, cluster_forward_timeout);
+    if (!start_again_within(x, (span){JOINT_LOOK_MS}, limit))
+        return false;
+    (void)joint_look_for_all(x, c, rq, ahead);
+    return true;
 }
 
 /* Lets the script start again at the joint node. Only scripts there wait for other nodes while they run
@@ -406,7 +426,7 @@ static bool park(struct exec *x, span most, span pause)
     return waits && x->session->parked != PARK_NOT;
 }
 
-/* The wait for a move must not use up the time for the answers that follow it. */
+/* The wait for a move must not use up the time for the answers and flushes that follow it. */
 static span max_wait_for(const struct exec *x, enum blocker blocker, instant began)
 {
     const struct routes *r = x->worker->routes.routes;
@@ -416,7 +436,9 @@ static span max_wait_for(const struct exec *x, enum blocker blocker, instant beg
 
     if (blocker == BLOCKER_MOVES)
         return (span){JOINT_MOVES_MS};
-    return (span){blocker == BLOCKER_ANSWER && met_move ? JOINT_MOVES_MS + usual_ms : usual_ms};
+    if (met_move && (blocker == BLOCKER_ANSWER || blocker == BLOCKER_FLUSH))
+        return (span){JOINT_MOVES_MS + usual_ms};
+    return (span){usual_ms};
 }
 
 /* When its time is over, the script begins anyway, because it may not need such a key. Moves are no fault,
@@ -590,10 +612,8 @@ static enum joint_bring bring_or_undo(struct exec *x, const struct command *c, c
     if (!has_waited_enough(x, c, rq)) {
         if (try_to_bring(x, c, rq, ahead, link_now_max_mute_ms(x->worker) / 2, (span){bring_ms(x)}))
             return JOINT_BROUGHT;
-        if (start_again(x, (span){JOINT_LOOK_MS})) {
-            (void)joint_look_for_all(x, c, rq, ahead);
+        if (start_again_with_keys(x, c, rq, ahead))
             return JOINT_STARTS_AGAIN;
-        }
     }
     if (bring_now(x, c, rq, ahead))
         return JOINT_BROUGHT;
@@ -633,10 +653,8 @@ enum joint_bring joint_bring(struct exec *x, const struct command *c, const stru
     if (restarts && is_in_long_loop(x, ahead) && try_to_bring(x, c, rq, ahead, bring_ms(x), rest))
         return JOINT_BROUGHT;
     /* A script that cannot start again cannot move to the joint node, so this node gets the key. */
-    if (restarts && start_again(x, (span){JOINT_LOOK_MS})) {
-        (void)joint_look_for_all(x, c, rq, ahead); /* other requests go on until the keys arrive */
+    if (restarts && start_again_with_keys(x, c, rq, ahead))
         return JOINT_STARTS_AGAIN;
-    }
     return bring_now(x, c, rq, ahead) ? JOINT_BROUGHT : JOINT_FAILED;
 }
 

@@ -164,6 +164,8 @@ static bool gets_new_deadline(const struct ask *a, const struct call *call, cons
 {
     if (a->through && call->silence_ms != 0 && is_before(now, call->quits))
         return false;
+    if (answer->end == CALL_NOT_MINE && answer->bytes.len > 0 && answer->bytes.data[0] == PEER_BLOCKED)
+        return false;
     return a->waits_there && !a->cut_off && !call_peer_is_suspect(call, answer);
 }
 
@@ -242,7 +244,8 @@ struct call_options ask_options(const struct exec *x, struct ask *a, enum peer_k
                              .dialect = call_dialect(s),
                              .db = (uint8_t)s->db,
                              .flags = (s->modes & SESSION_NO_TOUCH ? PEER_NO_TOUCH : 0) | tracked_flags(x, s),
-                             .has_locks = locking_covers(x),
+                             .has_locks = exec_has_locks(x),
+                             .lock = exec_has_locks(x) ? locking_for_frame(x, a->deadline) : 0,
                              .max_wait_ms = left > 0 ? (uint32_t)left : 1,
                              .through = a->through,
                              .stays = !a->repeats,

@@ -4,6 +4,7 @@
 
 #include "protocol/memcache_binary.h"
 #include "protocol/memcache_text.h"
+#include "server/access/users.h"
 #include "server/core/hooks.h"
 #include "server/command/admission/kept_writes.h"
 #include "server/command/memcache/memcache.h"
@@ -30,6 +31,12 @@ enum { ATTEMPTS = 4 /* number of attempts in the time of a request */ };
 static bool is_transaction(const struct entry *e)
 {
     return e->command->asks == ASK_BY_QUEUE;
+}
+
+/* An MSET is only forwarded as a whole if it takes a detour. */
+static bool may_fill_several(const struct entry *e)
+{
+    return command_is_script(e->command) || e->command->asks == ASK_HOLDERS_OK;
 }
 
 static uint32_t flags_of(const struct entry *e)
@@ -103,9 +110,13 @@ static void send(struct exec *x, const struct forward *f, const struct entry *e,
     struct call_options o;
     struct script_text text = {0};
     struct wait_left left;
-    const struct request *rq = &e->request;
+    struct request request = e->request;
+    const struct request *rq = &request;
     bool blocks = e->command->flags & CMD_BLOCKING;
 
+    /* The other node checks the rights for what a script calls; see inbound/frames.c. */
+    if ((x->session->modes & SESSION_LIMITED) && x->asked == NULL && command_is_script(e->command))
+        request.data = slice_of(user_line(x->session->user));
     o = ask_options(x, a, is_transaction(e) ? PEER_TRANSACTION : PEER_REQUEST);
     x->session->forwarded_lease |= e->command->leases;
     o.silence_timeout_ms = silence_timeout_ms;
@@ -119,7 +130,7 @@ static void send(struct exec *x, const struct forward *f, const struct entry *e,
         o.flags |= remote_miss_flag(x->worker, &f->extras->miss, f->extras->reads, key_slice(key));
     if (is_transaction(e))
         o.flags |= remote_misses_flag_queue(x, node);
-    else if (command_is_script(e->command))
+    else if (may_fill_several(e))
         o.flags |= remote_misses_flag_request(x, e->command, rq, node);
     if (a->with_text)
         rq = script_text_begin(&text, x->server, e->command, rq);
@@ -167,6 +178,11 @@ static void tell_failure(struct exec *x, const struct request *rq, enum failure 
 void forward_tell_unreached(struct exec *x, const struct request *rq, bool will_repeat)
 {
     tell_failure(x, rq, will_repeat ? POSTPONED : NOT_REACHED);
+}
+
+void forward_tell_unknown(struct exec *x, const struct request *rq)
+{
+    tell_failure(x, rq, OUTCOME_UNKNOWN);
 }
 
 /* The request came from another node and cannot be forwarded. That node decides what to do. */
@@ -488,7 +504,7 @@ static enum forward_verdict give_reply(struct exec *x, struct entry *e)
 
             remote_misses_forget_queued(x, q->command, &q->request);
         }
-    } else if (command_is_script(e->command)) {
+    } else if (may_fill_several(e)) {
         remote_misses_forget_queued(x, e->command, &e->request);
     }
     return FORWARD_DONE;

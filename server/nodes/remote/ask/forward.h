@@ -57,6 +57,8 @@ enum forward_verdict forward_void(struct exec *x, struct entry *e);
 void forward_refuse(struct exec *x, const struct command *command, const struct request *rq);
 /* Replies that the node with the data cannot be reached. `will_repeat` is the result of hints_note(). */
 void forward_tell_unreached(struct exec *x, const struct request *rq, bool will_repeat);
+/* Replies that the request may or may not have been executed. */
+void forward_tell_unknown(struct exec *x, const struct request *rq);
 
 /* Returns true if the request `e` is a value of a memcached client that was refused because it is too long.
  * The old value must then be deleted. */

@@ -1,11 +1,11 @@
 #include "server/nodes/remote/ask/late_delete.h"
 
+#include "server/nodes/control/control.h"
 #include "server/nodes/remote/hints/hints.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/queue.h"
 #include "server/nodes/remote/gather/gather.h"
 #include "server/nodes/remote/link/detour.h"
-#include "server/nodes/remote/locks/lock_share.h"
 #include "server/nodes/remote/locks/locking.h"
 
 enum { ROUND_TRIP_MS = 10 };
@@ -36,17 +36,24 @@ static void check_key(void *arg, struct slice name)
     c->some_are_here |= keys_holder(c->x->worker, c->x->db, name) == ROUTE_HERE;
 }
 
-/* A guard would spare only some keys of a request. So a short wait for moving or locked keys, which happens
- * in a healthy cluster, does not count for a request with several. */
+/* A guard would spare only some keys of a request. So for one with several, a wait alone does not count: keys
+ * also move, or are locked or paused, in a healthy cluster. */
 static bool has_met_fault(const struct exec *x, instant arrived)
 {
     const struct gather *g = gather_of(x);
+    int64_t waited_ms = since(x->steady, arrived).ms;
     bool is_lost = wait_budget_is_charged(x);
 
     for (uint32_t i = 0; g != NULL && i < g->parts_len; i++)
         is_lost |= g->parts[i]->lost || g->parts[i]->through;
-    return is_lost || since(x->steady, arrived).ms >= lock_max_silence(x).ms ||
-           is_before(x->steady, late_delete_turn(x->worker));
+    return is_lost || is_before(arrived, late_delete_turn(x->worker)) ||
+           control_saw_failure(x->server->control, waited_ms) ||
+           control_has_new_suspect(x->server->control, waited_ms);
+}
+
+static bool has_one_key(const struct entry *e)
+{
+    return e->command->asks != ASK_BY_QUEUE && keys_count(command_keys(e->command, &e->request)) <= 1;
 }
 
 static bool has_waited(const struct exec *x, const struct entry *e, const struct forward *f)
@@ -59,8 +66,7 @@ static bool has_waited(const struct exec *x, const struct entry *e, const struct
                has_met_fault(x, arrived);
     if (f == NULL && locking_is_for_one(x->session)) /* it has waited for its locks */
         return since(x->steady, arrived).ms >= ROUND_TRIP_MS && has_met_fault(x, arrived);
-    return f != NULL && f->ask->tries > 0 &&
-           (e->command->asks != ASK_BY_QUEUE || f->ask->lost || has_met_fault(x, arrived));
+    return f != NULL && f->ask->tries > 0 && (has_one_key(e) || f->ask->lost || has_met_fault(x, arrived));
 }
 
 static bool is_late(struct exec *x, const struct entry *e, bool waited)

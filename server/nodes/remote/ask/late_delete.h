@@ -9,7 +9,8 @@
  *    The holder also delays new deletes during this time.
  * 2. It spares a lock that was taken while it waited. The key did not exist just before that moment, so the
  *    delete counts as executed then.
- * 3. This applies to deletes of cache keys, and to transactions that contain nothing else. */
+ * 3. This applies to deletes of cache keys, and to transactions that contain nothing else. One with several
+ *    keys must have met a fault, because rule 2 may spare only some of them. */
 #ifndef CORRAL_LATE_DELETE_H
 #define CORRAL_LATE_DELETE_H
 

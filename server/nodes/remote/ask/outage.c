@@ -225,6 +225,14 @@ static int64_t limit_write_at_relay(const struct exec *x, const struct ask *a, c
     return MIN(ms, LAST_TRY_MS);
 }
 
+/* The client may have waited for this node without a call that has timed out, for example in a lock's queue.
+ */
+static bool is_still_mute(const struct exec *x, struct link *l)
+{
+    return wait_budget_is_charged(x) && link_is_up(l) &&
+           link_path_mute_ms(l, x->steady) >= LINK_SILENCE_MIN_MS;
+}
+
 /* All attempts over bad links and detours share the time. A read spends half of it on the direct link, so
  * that it can still take a detour. A write must not be executed after its error, so it gets a short deadline.
  * If a busy node refuses it as late, it is sent again with the usual one. */
@@ -244,7 +252,7 @@ void outage_limit_call(const struct exec *x, const struct ask *a, uint16_t node,
         else
             ms = MAX(ms, LINK_SILENCE_MIN_MS);
     }
-    if (is_bad || follows_detour || has_poor_path(x, l))
+    if (is_bad || follows_detour || has_poor_path(x, l) || is_still_mute(x, l))
         ms = time_left_ms(x, deadline, writes, ms);
     if (writes && !wait_budget_allows(x, x->steady, (span){silence_max_ms(x) - LAST_TRY_MS}))
         ms = limit_write_at_relay(x, a, l, ms, o);

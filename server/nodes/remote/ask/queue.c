@@ -247,10 +247,18 @@ enum call_end queue_end_of(const struct forward *f)
     return part.len == 0 ? CALL_ANSWERED : call_end_of(part.data[0]);
 }
 
+/* Under locks, no client has seen a lost write. So a repeated part of an MSET may overwrite it. */
 static bool overtakes(const struct forward *later, const struct forward *f)
 {
-    return later->writes &&
-           (later->ask->state != ASK_OPEN || (later->ask->lost && !(f->writes && later->ask->repeats)));
+    bool may_undo = later->ask->repeats || (f->ask->session->has_locks && f->kind == FORWARD_PART &&
+                                            later->kind != FORWARD_TRANSACTION);
+
+    return later->writes && (later->ask->state != ASK_OPEN || (later->ask->lost && !(f->writes && may_undo)));
+}
+
+static bool may_share_key(const struct step *a, const struct step *b)
+{
+    return a->hash == b->hash || a->hash == STEP_ANY_KEY || b->hash == STEP_ANY_KEY;
 }
 
 bool queue_is_overtaken(const struct queue *q)
@@ -263,7 +271,7 @@ bool queue_is_overtaken(const struct queue *q)
         if (later->place == STEP_NO_PLACE || !overtakes(&q->of[later->place], f))
             continue;
         for (unsigned k = f->steps_at; k < f->steps_end; k++) {
-            if (q->steps[k].hash == later->hash && q->steps[k].place == q->at)
+            if (may_share_key(&q->steps[k], later) && q->steps[k].place == q->at)
                 return true;
         }
     }

@@ -44,7 +44,7 @@ struct forward {
     bool is_deferred;
 };
 
-enum { STEP_NO_PLACE = UINT16_MAX };
+enum { STEP_NO_PLACE = UINT16_MAX, STEP_ANY_KEY = 0 /* the hash for rule 9 of request/round.h */ };
 
 /* One key of a request in a round. */
 struct step {
@@ -53,7 +53,7 @@ struct step {
     uint16_t place;         /* in the queue; STEP_NO_PLACE: the key is left for the request's turn */
     uint16_t chain;         /* 1 + the previous step in the same bucket of the round's hash table, or 0 */
     bool is_open_write : 1; /* it is a write that pushes wait for, and may not have been executed yet */
-    bool limits_key : 1;    /* it is a trim, or changes a TTL */
+    bool limits_key : 1;    /* it removes members, or changes a TTL */
     bool is_pushed_to : 1;  /* its key is that of a push */
 };
 

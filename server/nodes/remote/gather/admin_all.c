@@ -165,13 +165,14 @@ static void give_listener(struct gather *g)
 
 static struct gather *begin(struct exec *x, enum kind kind, const struct request *rq)
 {
+    int64_t takeover_ms = is_for_all(kind, rq) ? 2 * (int64_t)x->options->cluster_lease_ms : 0;
     struct gather *g = gather_new(x, 0, rq->argc);
 
     if (g == NULL)
         return NULL;
     counter_add(x->counters, gather_everywhere, 1);
     if (control_has_majority(x->server->control)) /* otherwise, there is no failover to wait for */
-        g->deadline = after(g->deadline, (span){DETECTION_MS + 2 * (int64_t)x->options->cluster_lease_ms});
+        g->deadline = after(g->deadline, (span){DETECTION_MS + takeover_ms});
     if (kind == PAUSE || kind == UNPAUSE)
         give_version(x, g);
     return g;

@@ -125,11 +125,10 @@ static void on_answer(void *arg, struct call *call, const struct call_answer *an
                                                     : add(a->sum, a->kind, answer->bytes));
 }
 
-/* Returns false if the node does not answer. */
-static bool ask_once(struct exec *x, uint16_t member, enum everywhere_kind kind, const struct request *rq,
-                     struct sum *s)
+/* Sends the question at once. Returns NULL if that is not possible. */
+static struct call *send_question(struct asked_now *asked, uint16_t member, const struct request *rq)
 {
-    struct asked_now asked = {x, kind, s};
+    struct exec *x = asked->x;
     struct call_options o = {.kind = PEER_REQUEST,
                              .dialect = PEER_RESP2,
                              .db = (uint8_t)x->session->db,
@@ -138,28 +137,36 @@ static bool ask_once(struct exec *x, uint16_t member, enum everywhere_kind kind,
                              .silence_ms = outage_silence_in_script(x, member),
                              .overfills = true,
                              .done = on_answer,
-                             .arg = &asked};
+                             .arg = asked};
     struct link *l = links_to(x->worker->links, member);
-    struct call *call = l != NULL && l->state == LINK_UP ? call_begin(x->worker, member, rq, &o) : NULL;
+    struct call *call = link_is_up(l) ? call_begin(x->worker, member, rq, &o) : NULL;
 
+    if (call != NULL)
+        link_send_now(l);
+    return call;
+}
+
+/* Ends the call, which may be NULL. Returns false if the node does not answer. */
+static bool await_answer(struct call *call, struct sum *s)
+{
     s->answered = s->valid = s->refused = s->has_replied = false;
     if (call == NULL)
         return false;
     call_count_silence_from_now(call);
-    if ((call->link == NULL || !link_answers_now(l, call, MAX_WAIT_MS)) && !s->answered)
+    if ((call->link == NULL || !link_answers_now(call->link, call, MAX_WAIT_MS)) && !s->answered)
         call_forget(&call);
     return s->valid;
 }
 
 /* If a question is refused as late, the answer renews the estimate of the other node's clock. */
-static bool ask(struct exec *x, uint16_t member, enum everywhere_kind kind, const struct request *rq,
-                struct sum *s)
+static bool await_node(struct asked_now *asked, uint16_t member, const struct request *rq, struct call *call)
 {
     instant began = clock_steady();
 
-    if (ask_once(x, member, kind, rq, s) || (s->refused && ask_once(x, member, kind, rq, s)))
+    if (await_answer(call, asked->sum) ||
+        (asked->sum->refused && await_answer(send_question(asked, member, rq), asked->sum)))
         return true;
-    outage_note_stall(x->server, began);
+    outage_note_stall(asked->x->server, began);
     return false;
 }
 
@@ -196,13 +203,25 @@ static bool has_stopped(const struct exec *x, uint16_t member)
     return r->view->members[member].state == VIEW_LEAVING && l != NULL && l->down_since_ms != 0;
 }
 
+/* All nodes are asked at once, because this one serves no other client meanwhile. */
 static bool ask_others(struct exec *x, enum everywhere_kind kind, const struct request *rq, struct sum *s)
 {
     const struct routes *r = x->worker->routes.routes;
-    bool ok = true;
+    struct call **calls = calloc(r->view->member_count, sizeof *calls);
+    struct asked_now asked = {x, kind, s};
+    bool ok = calls != NULL;
 
-    for (uint16_t i = 0; i < r->view->member_count && ok; i++)
-        ok = i == r->self || !view_lives(r->view, i) || ask(x, i, kind, rq, s) || has_stopped(x, i);
+    for (uint16_t i = 0; calls != NULL && i < r->view->member_count; i++) {
+        if (i != r->self && view_lives(r->view, i))
+            calls[i] = send_question(&asked, i, rq);
+    }
+    for (uint16_t i = 0; calls != NULL && i < r->view->member_count; i++) {
+        if (!ok)
+            call_forget(&calls[i]);
+        else if (i != r->self && view_lives(r->view, i))
+            ok = await_node(&asked, i, rq, calls[i]) || has_stopped(x, i);
+    }
+    free(calls);
     /* Each wait stops this node, so later requests of a transaction for all nodes fail at once. */
     if (!ok && !s->has_replied && x->session->transaction != NULL)
         x->session->transaction->lacks_answer = true;

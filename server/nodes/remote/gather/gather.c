@@ -14,6 +14,7 @@
 #include "server/nodes/remote/ask/remote_misses.h"
 #include "server/nodes/remote/link/detour.h"
 #include "server/nodes/remote/link/link.h"
+#include "server/nodes/remote/locks/locking.h"
 
 enum {
     LOOK_AGAIN_MS = 20, /* between two attempts, if no other event wakes the request */
@@ -152,6 +153,21 @@ uint16_t gather_from(struct exec *x, struct gather *g, uint32_t round, uint16_t 
     return gather_part(x, g, holder) != NULL ? (uint16_t)(g->parts_len - 1) : FROM_OPEN;
 }
 
+bool gather_admits(struct exec *x, struct gather *g, uint16_t from, uint16_t holder)
+{
+    const struct view *view = x->worker->routes.routes->view;
+    const struct ask *before = from < g->parts_len ? g->parts[from] : NULL;
+    bool stays;
+
+    if (!x->session->has_locks || holder == ROUTE_NOBODY)
+        return !g->repeats_lost || from == FROM_OPEN;
+    stays = holder == ROUTE_HERE ? from == FROM_HERE
+                                 : before != NULL && node_id_equals(&before->to, &view->members[holder].id);
+    if (g->repeats_lost && from != FROM_OPEN && !stays)
+        return false;
+    return locking_admits(x, holder, stays, from == FROM_OPEN, &g->unlocked_node);
+}
+
 /* ---- asking ---- */
 
 /* Returns true if the request must not wait for long, because of CLIENT UNBLOCK or a timeout, or because this
@@ -205,6 +221,19 @@ static void check_length(struct gather *g, struct ask *p)
         gather_again(p);
 }
 
+/* Rule 8 of locks/locking.h. A part for a link that has gone silent was lost at the deadline. */
+static void repeat_if_locked(struct worker *w, struct gather *g, const struct ask *p)
+{
+    instant end = after(w->steady, (span){option_live(w->exec.options, cluster_forward_timeout) / 2});
+
+    if (!g->once || p->end != CALL_LOST || !locking_may_repeat(w, p->session, &p->to, g->stores))
+        return;
+    g->once = false;
+    g->repeats_lost = true;
+    if (is_before(g->deadline, end))
+        g->outage_deadline = g->deadline = end;
+}
+
 /* The request continues when no call is under way any more. */
 static void on_changed(struct ask *p)
 {
@@ -222,6 +251,7 @@ static void on_changed(struct ask *p)
     /* if it is asked again, it has to wait there again */
     g->abandoned |= p->hurried && p->state == ASK_OPEN && is_in_a_hurry(p->session);
     set_time(c->worker, g, p);
+    repeat_if_locked(c->worker, g, p);
     if (p->cut_off)
         g->cut_off_node = p->to;
     check_length(g, p);
@@ -263,8 +293,10 @@ uint16_t gather_adopt(struct exec *x, struct gather *g, const struct ask *sent, 
     check_length(g, p);
     if (p->lost)
         adopt_failure(g, sent);
-    if (p->lost && !g->once && (!repeats || end == CALL_BUSY))
+    if (p->lost && (!g->once || x->session->has_locks) && (!repeats || end == CALL_BUSY))
         p->state = ASK_GONE;
+    else
+        repeat_if_locked(x->worker, g, p);
     return (uint16_t)(g->parts_len - 1);
 }
 
@@ -281,6 +313,8 @@ static struct call_options options_of(struct exec *x, struct ask *p, enum peer_k
     p->deadline = gather_of(x)->deadline;
     p->repeats = !gather_of(x)->once;
     o = ask_options(x, p, kind);
+    if (gather_of(x)->repeats_lost)
+        o.lock |= PEER_LOCK_REPEATS;
     if (gather_of(x)->settles)
         o.dialect = PEER_RESP2;
     else if (x->session->binary)
@@ -297,9 +331,21 @@ static uint16_t whom_to_ask(const struct exec *x, const struct ask *p)
 
     CHECK(p->call == NULL && p->state == ASK_OPEN);
     if (g->abandoned || g->over || p->end == CALL_BUSY || !is_before(x->steady, g->deadline) ||
+        (g->repeats_lost && !x->session->has_locks) ||
         (is_before(x->steady, g->again) && routes->version == g->version))
         return NOBODY;
     return view_find(routes->view, &p->to);
+}
+
+/* A lost part has time for only one more attempt, so it avoids the link that has lost it. A node of
+ * 0.4.0 would not pass on that a part has locks. */
+static uint16_t first_hop(struct exec *x, uint16_t to)
+{
+    const struct gather *g = gather_of(x);
+
+    if (x->asked != NULL || (x->session->has_locks && g->writes && links_lack(x->worker->links, PEER_LOCK)))
+        return to;
+    return (g->repeats_lost ? detour_around : detour_to)(x->worker, to, g->failures);
 }
 
 static void mark_asked(struct exec *x, struct ask *p, uint16_t node, struct call *call)
@@ -322,8 +368,8 @@ void gather_ask(struct exec *x, struct ask *p, const struct request *rq, uint8_t
 
     if (to == NOBODY)
         return;
-    if (x->asked == NULL && !(flags & PEER_LOCAL))
-        by = detour_to(x->worker, to, g->failures);
+    if (!(flags & PEER_LOCAL))
+        by = first_hop(x, to);
     if (!outage_is_worth_asking(x, by))
         return;
     p->through = by != to;
@@ -339,13 +385,22 @@ void gather_ask(struct exec *x, struct ask *p, const struct request *rq, uint8_t
 
 void gather_ask_body(struct exec *x, struct ask *p, struct slice body)
 {
-    struct call_options options = options_of(x, p, PEER_TRANSACTION);
-    uint16_t to = whom_to_ask(x, p);
+    const struct gather *g = gather_of(x);
+    uint16_t to = whom_to_ask(x, p), by = to;
+    struct call_options options;
 
-    if (to == NOBODY || !outage_is_worth_asking(x, to))
+    if (to == NOBODY)
         return;
+    if (x->session->has_locks && g->snapshot == NULL)
+        by = first_hop(x, to);
+    if (!outage_is_worth_asking(x, by))
+        return;
+    p->through = by != to;
+    options = options_of(x, p, PEER_TRANSACTION);
     options.flags |= remote_misses_flag_queue(x, to);
-    mark_asked(x, p, to, call_message(x->worker, to, body, &options));
+    if (p->through)
+        options.hops = HOPS_BY_ANOTHER;
+    mark_asked(x, p, by, call_message(x->worker, by, body, &options));
 }
 
 /* ---- waiting ---- */

@@ -7,7 +7,7 @@
  * follows it there. Replies that have arrived are kept.
  *
  * Rules:
- * 1. A part whose reply was lost is asked again, unless `once` is set.
+ * 1. A part whose reply was lost is asked again, unless `once` is set and no lock protects it.
  * 2. After `cluster-forward-timeout`, nothing is asked again. The missing replies are lost, and the caller
  *    returns an error unless a node was only busy. During an outage, the client's wait budget may end this
  *    time earlier (ask/outage.h).
@@ -48,6 +48,8 @@ struct gather {
     /* the handler has already run for the keys on this node, perhaps without success */
     bool here_begun;
     bool once;               /* no part may be executed twice */
+    bool repeats_lost;       /* `once` was cleared for a lost part, because its lock protects it */
+    uint64_t unlocked_node;  /* for gather_admits(): its mark, or 0 */
     bool has_keys;           /* otherwise, it concerns all nodes, like SCAN */
     bool is_split;           /* for split_transaction.c: this gather belongs to a transaction, ... */
     bool is_cut_up;          /* ... and several nodes, including this one, answer its current request */
@@ -115,6 +117,9 @@ uint16_t gather_adopt(struct exec *x, struct gather *g, const struct ask *sent, 
  * from index `round` on count; if there is none, a new one is added. Returns FROM_OPEN if no node serves the
  * key now, or if no part can be added. */
 uint16_t gather_from(struct exec *x, struct gather *g, uint32_t round, uint16_t holder);
+/* Returns false if a key must not go to this holder, because the request would lose its atomicity: see rule 7
+ * of locks/locking.h. `from` is where the key has gone before. */
+bool gather_admits(struct exec *x, struct gather *g, uint16_t from, uint16_t holder);
 /* Returns true if `from` is a part that has a reply, waits for it, or must not be asked again. */
 static inline bool gather_is_settled(const struct gather *g, uint16_t from)
 {

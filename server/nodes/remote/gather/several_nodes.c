@@ -5,6 +5,7 @@
 #include "server/base/check.h"
 #include "server/core/hooks.h"
 #include "server/core/state.h"
+#include "server/command/admission/admission.h"
 #include "server/command/refuse.h"
 #include "server/herd/protect.h"
 #include "server/push/park.h"
@@ -130,10 +131,13 @@ static void keep_copies(struct exec *x, struct gather *g, const struct command *
     }
 }
 
-/* The part of this node does not count, because it runs last, and has changed nothing while it waits. */
-static bool has_begun(const struct gather *g)
+/* Returns true if the request cannot begin again: it may have changed keys, or later ones of its pipeline may
+ * have. The part of this node does not count, because it runs last and has changed nothing so far. */
+static bool has_begun(const struct session *s)
 {
-    for (uint32_t i = 0; g != NULL && i < g->parts_len; i++) {
+    const struct gather *g = s->gather;
+
+    for (uint32_t i = 0; g != NULL && (g->writes || s->queue != NULL) && i < g->parts_len; i++) {
         if (g->parts[i]->state != ASK_OPEN || g->parts[i]->lost)
             return true;
     }
@@ -143,16 +147,16 @@ static bool has_begun(const struct gather *g)
 /* Returns true if the request has to try to get locks before it goes to more than one node. */
 static bool lacks_locks(const struct exec *x)
 {
-    return x->session->dialect == DIALECT_RESP && x->session->locking == NULL && !locking_covers(x) &&
-           !(x->server->modes & SERVER_BEHIND) && !has_begun(gather_of(x)) &&
+    return x->session->dialect == DIALECT_RESP && x->session->locking == NULL && !exec_has_locks(x) &&
+           !(x->server->modes & SERVER_BEHIND) && !has_begun(x->session) &&
            (gather_of(x) == NULL || gather_of(x)->quiet == NULL);
 }
 
 static bool has_several_holders(const struct gather *g)
 {
-    uint32_t k = 1;
+    uint32_t k = g->at;
 
-    while (k < g->keys && g->from[k] == g->from[0])
+    while (k < g->keys && g->from[k] == g->from[g->at])
         k++;
     return k < g->keys;
 }
@@ -179,6 +183,10 @@ static bool ask(struct exec *x, struct gather *g, const struct command *command,
             is_giving_up = true;
             if (g->from[k] == FROM_HERE) /* the key has left this node meanwhile */
                 g->from[k] = FROM_OPEN;
+            continue;
+        }
+        if (!gather_admits(x, g, g->from[k], holder)) {
+            g->from[k] = FROM_NOBODY;
             continue;
         }
         g->from[k] = gather_from(x, g, round, holder);
@@ -414,7 +422,9 @@ void several_nodes_merge(struct exec *x, struct gather *g, enum command_asks ask
     for (uint32_t i = 0; i < g->parts_len; i++) {
         if (!several_nodes_has(g, (uint16_t)i) || !several_nodes_next(g->parts[i], &one))
             continue;
-        if (cut_is_error(one) && error.len == 0)
+        if (slice_begins_with(one, slice_of("-CLUSTERDOWN")) && has_several_holders(g))
+            lost = true; /* its error may say that nothing was done */
+        else if (cut_is_error(one) && error.len == 0)
             error = one;
         else if (cut_integer(one, &more))
             sum += more;
@@ -589,20 +599,29 @@ static enum quiet_verdict go_on_quietly(struct exec *x, struct gather *g, const 
         (void)quiet_read_check_own(g->quiet);
     if (quiet_read_verdict(g->quiet) == QUIET_PENDING && !gather_waits(x, g, true))
         quiet_read_spoil(g->quiet);
-    if ((verdict = quiet_read_verdict(g->quiet)) == QUIET_SILENT) {
-        counter_add(x->counters, locks_skipped, 1);
-        quiet_read_end(&g->quiet);
-    }
+    if ((verdict = quiet_read_verdict(g->quiet)) == QUIET_SILENT)
+        quiet_read_charge(x, g->quiet);
     return verdict;
 }
 
 /* The request may have stopped waiting for a load, but it has to wait for its locks. */
-static bool lock_after_all(struct exec *x, const struct entry *e)
+static void drop_replies(struct exec *x)
 {
     gather_end(x->session);
     if (exec_outcome(x) != PARK_FRESH)
         x->session->outcome = PARK_WOKEN;
-    return locking_ready(x, e);
+}
+
+/* Returns true if a node may have ended the locks of the read, because this one was silent. */
+static bool has_lost_locks(const struct exec *x)
+{
+    const struct gather *g = gather_of(x);
+
+    for (uint32_t i = 0; g != NULL && g->failures > 0 && i < g->parts_len; i++) {
+        if (g->parts[i]->end == CALL_REFUSED)
+            return locking_may_restart(x);
+    }
+    return false;
 }
 
 /* Keys that had one holder may have got several while the request looked for it. Returns false if it waits.
@@ -629,13 +648,22 @@ bool several_nodes_ready(struct exec *x, const struct entry *e, struct request *
     struct gather *g;
     bool open;
 
-    if (!lock_keys(x, e) || ((g = gather_of(x)) == NULL && (g = several_nodes_new(x, command, *rq)) == NULL))
+    if (command->asks == ASK_HOLDERS_OK && admission_is_too_long(x, *rq, keys))
+        return reply_store_refused(x, STORE_TOO_BIG);
+    if (has_lost_locks(x)) {
+        drop_replies(x);
+        return locking_again(x) && several_nodes_ready(x, e, rq);
+    }
+    if (!lock_keys(x, e) || locking_refuses(x, e) ||
+        ((g = gather_of(x)) == NULL && (g = several_nodes_new(x, command, *rq)) == NULL))
         return false;
     open = ask(x, g, command, *rq);
     if (g->quiet != NULL && (verdict = go_on_quietly(x, g, *rq, open)) == QUIET_PENDING)
         return false;
-    if (verdict == QUIET_SPOILED)
-        return lock_after_all(x, e) && several_nodes_ready(x, e, rq);
+    if (verdict == QUIET_SPOILED || verdict == QUIET_SILENT) {
+        drop_replies(x);
+        return locking_ready(x, e) && several_nodes_ready(x, e, rq);
+    }
     g->is_cut_off = open && is_cut_off(x, command, *rq);
     if (gather_waits(x, g, open && !g->is_cut_off) || gather_is_too_long(x, g))
         return false;

@@ -124,6 +124,11 @@ bool split_ask(struct exec *x, struct gather *g, struct redirected_key *redirect
             if (gather_is_settled(g, g->from[at]))
                 continue;
             holder = holder_of(x, redirected, q, k);
+            if (holder != SEVERAL_HOLDERS && g->snapshot == NULL &&
+                !gather_admits(x, g, g->from[at], (uint16_t)holder)) {
+                g->from[at] = FROM_NOBODY;
+                continue;
+            }
             g->from[at] = holder == SEVERAL_HOLDERS ? FROM_OPEN : gather_from(x, g, round, (uint16_t)holder);
             open |= g->from[at] == FROM_OPEN;
         }

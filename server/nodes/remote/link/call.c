@@ -556,8 +556,9 @@ static void expire(struct link *l, struct call *c, instant now)
     abandon(c, busy ? CALL_BUSY : may_run ? CALL_LOST : CALL_UNSENT);
 }
 
-/* While a request waits at the other node, nothing is sent, so the system would not notice a cut. This sends
- * a frame without effect: it withdraws the next call in the same slot, which has not been made yet. */
+/* While a request waits at the other node, or that node seems busy, nothing is sent, so the system would not
+ * notice a cut. This sends a frame without effect: it withdraws the next call in the same slot, which has not
+ * been made yet. */
 static void probe(struct link *l, const struct call *waiting)
 {
     if (l->links->worker->ticks_ms - l->heard_ms < PROBE_MS ||
@@ -588,7 +589,7 @@ void calls_expire(struct link *l)
 
     for (struct call *c = l->calls; c != NULL; c = next) {
         next = c->next;
-        if (c->parked && (c->probes || c->busy_until.ms != 0)) {
+        if ((c->parked && c->probes) || c->busy_until.ms != 0) {
             probe(l, c);
             ring_at(l, after(now, (span){PROBE_MS}));
         }
@@ -737,6 +738,8 @@ struct call *call_room(struct worker *w, uint16_t to, size_t size, const struct 
     }
     h.id = c->id;
     h.has_locks = o->has_locks && (l->state != LINK_UP || link_takes(l, PEER_LOCK));
+    if (h.has_locks)
+        h.epoch = o->lock;
     if (o->silence_timeout_ms > 0 && o->silence_timeout_ms < o->max_wait_ms && l->met)
         deadline = after(w->steady, (span){o->silence_timeout_ms});
     if (o->guard != NULL) {

@@ -72,6 +72,7 @@ struct call_options {
     uint8_t flags;             /* PEER_NO_TOUCH, PEER_LOCAL */
     uint8_t marks;             /* enum peer_marks */
     bool has_locks;            /* see struct peer_header */
+    uint64_t lock;             /* with `has_locks`: enum peer_lock */
     uint8_t hops;              /* how many nodes have already forwarded the request */
     uint32_t max_wait_ms;      /* how long to wait for the reply, from now on */
     /* If the link is silent for this long, the call ends as lost, and the other node does not execute it

@@ -19,14 +19,12 @@ static bool is_bad(const struct link *l, int64_t now_ms, int64_t max_wait_ms)
     return l->state != LINK_UP && l->down_since_ms != 0 && now_ms - l->down_since_ms >= max_wait_ms;
 }
 
-uint16_t detour_to(struct worker *w, uint16_t holder, unsigned failures)
+uint16_t detour_around(struct worker *w, uint16_t holder, unsigned failures)
 {
     const struct routes *routes = w->routes.routes;
     const struct view *view = routes->view;
-    const struct link *l = links_to(w->links, holder);
+    const struct link *l;
 
-    if (l == NULL || !is_bad(l, w->ticks_ms, MAX_WAIT_MS))
-        return holder;
     for (unsigned i = 0; i < TRIES && i < view->member_count; i++) {
         uint16_t other = (uint16_t)((routes->self + w->index + failures + i) % view->member_count);
 
@@ -36,4 +34,11 @@ uint16_t detour_to(struct worker *w, uint16_t holder, unsigned failures)
             return other;
     }
     return holder;
+}
+
+uint16_t detour_to(struct worker *w, uint16_t holder, unsigned failures)
+{
+    const struct link *l = links_to(w->links, holder);
+
+    return l != NULL && is_bad(l, w->ticks_ms, MAX_WAIT_MS) ? detour_around(w, holder, failures) : holder;
 }

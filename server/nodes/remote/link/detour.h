@@ -11,11 +11,13 @@
 #include "server/core/exec.h"
 
 /* Sent with a request with several keys that takes a detour: the asked node has none of the keys, and must
- * ask their holder. */
+ * ask their holder. A request that a home passes on to the joint node has this number, too. */
 enum { HOPS_BY_ANOTHER = 1 };
 
 /* Returns which member to ask for the keys of `holder`: the holder itself, or another node. `failures`
  * counts the failed attempts, so that repeated ones try other nodes. */
 uint16_t detour_to(struct worker *w, uint16_t holder, unsigned failures);
+/* The same if the link to the holder is to be avoided, although it does not count as bad. */
+uint16_t detour_around(struct worker *w, uint16_t holder, unsigned failures);
 
 #endif

@@ -31,7 +31,7 @@
 #include "server/core/out.h"
 #include "server/core/state.h"
 #include "server/nodes/control/routes.h"
-#include "server/nodes/remote/ask/borrowed_queues.h"
+#include "server/nodes/remote/ask/borrowed_guesses.h"
 #include "server/nodes/remote/news/event_news.h"
 #include "server/nodes/remote/copies/lend.h"
 #include "server/nodes/remote/news/script_text.h"
@@ -235,7 +235,7 @@ struct links {
     struct tracked_state tracked;
     struct script_text_state scripts;
     struct quiet_reads_guess quiet_reads;
-    struct borrowed_queues borrowed_queues;
+    struct borrowed_guesses borrowed_guesses;
     /* These two belong to higher layers, so the worker creates and frees them. */
     struct inbound_state *inbound;
     struct joint_state *joint;

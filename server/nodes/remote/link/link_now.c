@@ -152,6 +152,13 @@ static bool is_in_vain(struct link *l, const struct call *call, int64_t waited_m
            waited_ms >= 3 * CONTROL_PING_MS;
 }
 
+void link_send_now(struct link *l)
+{
+    group_io_send(l->links->worker->group_io);
+    if (l->state == LINK_UP && !l->ends)
+        (void)send_some(l);
+}
+
 bool link_answers_now(struct link *l, const struct call *call, int64_t max_ms)
 {
     int64_t until = clock_ticks_ms() + max_ms, left = max_ms;

@@ -12,6 +12,8 @@
 /* Returns for how long a node may be mute (link_path.h) before a script gives it up. All cache requests of
  * this node wait with the script, so this is cluster-hold-ms, unless a loan (lend.h) takes longer. */
 int64_t link_now_max_mute_ms(const struct worker *w);
+/* Sends what the link has queued, as far as this is possible without waiting. */
+void link_send_now(struct link *link);
 /* Returns true if the call was answered in this time; its `done` was then called. Otherwise the call goes on.
  * The wait ends earlier because of the call's `silence_ms`, or if the node has been mute for too long. */
 bool link_answers_now(struct link *link, const struct call *call, int64_t max_ms);

@@ -222,17 +222,18 @@ static void meet_again(struct link *l, const struct view *view)
 static void follow_routes(struct links *links)
 {
     struct worker *w = links->worker;
-    const struct view *view;
     struct link *l, *next;
 
     routes_enter(w->server, &w->routes);
     routes_leave(&w->routes);
     if (w->routes.routes == NULL || w->routes.routes->version == links->followed)
         return;
-    view = w->routes.routes->view;
     links->followed = w->routes.routes->version;
     index_members(links, w->routes.routes);
     for (l = links->by_node; l != NULL; l = next) {
+        /* The callback of a call that ends here may take newer routes, which frees the older view. */
+        const struct view *view = w->routes.routes->view;
+
         next = l->hh.next;
         if (!is_gone(view, &l->node))
             meet_again(l, view);

@@ -1,48 +1,23 @@
 #include "server/nodes/remote/locks/lock_share.h"
 
 #include <stdlib.h>
-#include <sys/param.h>
 
 #include "protocol/key_names.h"
+#include "server/command/admission/admission.h"
+#include "server/command/admission/kept_writes.h"
 #include "server/core/batch.h"
 #include "server/core/changes.h"
+#include "server/core/hooks.h"
 #include "server/core/pause.h"
-#include "server/nodes/control/control.h"
+#include "server/core/scripts.h"
 #include "server/nodes/near/key_locks.h"
+#include "server/nodes/remote/ask/key_places.h"
+#include "server/nodes/remote/link/detour.h"
 #include "server/nodes/remote/link/link.h"
+#include "server/nodes/remote/locks/lock_watch.h"
 #include "server/push/park.h"
 
-enum { NEXT_LINK_MS = 100 /* a link that was only replaced brings the UNLOCK within this time */ };
-
-/* ---- nodes that fail ---- */
-
-span lock_max_silence(const struct exec *x)
-{
-    return (span){MAX(option_live(x->options, cluster_hold_ms), LINK_SILENCE_MIN_MS) / 2};
-}
-
-bool lock_node_has_failed(const struct exec *x, const struct node_id *node)
-{
-    return control_suspect_ms(x->server->control, node) > 0 ||
-           control_ping(x->server->control, node).unanswered_ms >= lock_max_silence(x).ms;
-}
-
-static bool has_failed(void *arg, uint64_t node)
-{
-    const struct exec *x = arg;
-    const struct routes *r = x->worker->routes.routes;
-
-    for (uint16_t i = 0; i < r->view->member_count; i++) {
-        if (i != r->self && node_id_mark(&r->view->members[i].id) == node)
-            return lock_node_has_failed(x, &r->view->members[i].id);
-    }
-    return false;
-}
-
-void lock_share_sweep(struct exec *x)
-{
-    counter_add(x->counters, locks_broken, key_locks_sweep(x->server->key_locks, x->steady, has_failed, x));
-}
+enum { NEXT_LINK_MS = 100 /* a link that was only replaced brings the next LOCK within this time */ };
 
 void lock_share_lose_link(struct worker *w, const struct session *link)
 {
@@ -56,15 +31,19 @@ struct share {
     struct slice names;
     struct out keys, nodes;
     bool writes, is_home;
+    const char *refusal; /* with SHARE_REFUSED */
 };
 
-static bool cut_key(struct slice *names, uint8_t *flags, uint8_t *db, struct slice *name)
+static bool cut_key(struct slice *names, uint8_t *flags, struct planned_write *key)
 {
-    if (names->len == 0)
+    if (names->len < SHARE_KEY_HEAD)
         return false;
     *flags = names->data[0];
-    *names = (struct slice){names->data + 1, names->len - 1};
-    return key_name_cut(names, db, name);
+    key->growth = (struct key_growth){.adds = *flags & LOCK_KEY_ADDS,
+                                      .replaces = *flags & LOCK_KEY_REPLACES,
+                                      .bytes = (uint32_t)number_get(names->data + 1, 4)};
+    *names = (struct slice){names->data + SHARE_KEY_HEAD, names->len - SHARE_KEY_HEAD};
+    return key_name_cut(names, &key->db, &key->name);
 }
 
 /* Returns false if the body is wrong, or if memory is short. */
@@ -72,8 +51,9 @@ static bool read_share(struct exec *x, struct slice body, struct share *s)
 {
     size_t nodes_len = body.len >= SHARE_HEAD_BYTES ? number_get(body.data + 9, 2) : 0;
     size_t head = SHARE_HEAD_BYTES + 8 * nodes_len;
-    struct slice left, name;
-    uint8_t flags, db;
+    struct planned_write k;
+    struct slice left;
+    uint8_t flags;
 
     if (body.len < head)
         return false;
@@ -83,16 +63,19 @@ static bool read_share(struct exec *x, struct slice body, struct share *s)
         out_append(&s->nodes, &node, sizeof node);
     }
     left = s->names = (struct slice){body.data + head, body.len - head};
-    while (cut_key(&left, &flags, &db, &name)) {
-        struct locked_key key = {store_key_in(x->store, db, name).hash, flags & LOCK_KEY_WRITES};
+    while (cut_key(&left, &flags, &k)) {
+        struct locked_key key = {.hash = store_key_in(x->store, k.db, k.name).hash,
+                                 .writes = flags & LOCK_KEY_WRITES};
 
         out_append(&s->keys, &key, sizeof key);
         s->writes |= key.writes;
+        s->request.growth += k.growth.bytes;
         s->is_home &= !(flags & LOCK_KEY_AT_HOME) ||
-                      routes_holder(x->worker->routes.routes, slot_of_key(name)) == ROUTE_HERE;
+                      routes_holder(x->worker->routes.routes, slot_of_key(k.name)) == ROUTE_HERE;
     }
-    s->request.id.token = number_get(body.data, 8);
-    s->request.waiter = body.data[8] != 0 ? address_of(x->session) : 0;
+    s->request.id = span_id(number_get(body.data, 8));
+    s->request.waiter = body.data[8] & LOCK_WAITS ? address_of(x->session) : 0;
+    s->request.can_restart = body.data[8] & LOCK_CAN_RESTART;
     s->request.nodes = (const void *)s->nodes.data;
     s->request.nodes_len = nodes_len;
     s->request.keys = (const void *)s->keys.data;
@@ -117,22 +100,76 @@ static bool call_in_loans(struct exec *x, const struct share *s)
     return some;
 }
 
-static enum share_state take(struct exec *x, const struct share *s)
+/* has_room() does not see the values of the other spans yet, so these must fit into the overdraft. */
+static bool others_grow_much(const struct exec *x, const struct share *s)
+{
+    return key_locks_growth(x->server->key_locks) > s->request.growth + store_overdraft_bytes(x->store) / 4;
+}
+
+/* A key that is borrowed needs room only at its borrower. */
+static bool has_room(struct exec *x, const struct share *s)
+{
+    struct out writes = {0};
+    struct planned_write w;
+    uint8_t flags;
+    bool fits;
+
+    for (struct slice names = s->names; cut_key(&names, &flags, &w);) {
+        if ((w.growth.adds || w.growth.replaces) && keys_holder(x->worker, w.db, w.name) == ROUTE_HERE)
+            out_append(&writes, &w, sizeof w);
+    }
+    fits = !writes.failed && admit_writes(x, (const void *)writes.data, writes.len / sizeof w);
+    out_free(&writes);
+    return fits;
+}
+
+static bool lacks_replica(struct exec *x, const struct share *s)
+{
+    struct planned_write k;
+    uint8_t flags;
+
+    for (struct slice names = s->names; (x->server->modes & SERVER_STANDBY) && cut_key(&names, &flags, &k);) {
+        if ((flags & LOCK_KEY_WRITES) && store_keeps(x->store, k.db, k.name) &&
+            keys_holder(x->worker, k.db, k.name) == ROUTE_HERE)
+            return standby_refuses_writes(x->server);
+    }
+    return false;
+}
+
+static enum share_state check_locked_keys(struct exec *x, struct share *s)
+{
+    bool needs_room = s->request.growth > 0 && store_may_be_full(x->store);
+
+    if (needs_room && others_grow_much(x, s))
+        return SHARE_SOON;
+    if (s->writes && (x->server->modes & SERVER_BUSY))
+        s->refusal = SCRIPTS_BUSY_ERROR;
+    else if (needs_room && !has_room(x, s))
+        s->refusal = no_room_error(x);
+    else if (lacks_replica(x, s))
+        s->refusal = "NOREPLICAS " NOREPLICAS_TEXT;
+    if (s->refusal != NULL)
+        return SHARE_REFUSED;
+    return call_in_loans(x, s) ? SHARE_SOON : SHARE_GRANTED;
+}
+
+static enum share_state take(struct exec *x, struct share *s)
 {
     enum lock_result result;
+    enum share_state state;
 
     if (!s->is_home)
         return serving_is_cut_off(&x->server->serving) || routes_are_long_unserved(x->worker) ? SHARE_FAILED
                                                                                               : SHARE_LATER;
     if (is_paused(x, s->writes))
         return SHARE_PAUSED;
-    if ((result = key_locks_take(x->server->key_locks, &s->request, x->steady)) == LOCK_BUSY)
-        lock_share_sweep(x);
-    if (result == LOCK_GRANTED && call_in_loans(x, s)) {
-        key_locks_release(x->server->key_locks, s->request.id);
-        return SHARE_LENT;
+    if ((result = key_locks_take(x->server->key_locks, &s->request, x->steady)) != LOCK_GRANTED) {
+        lock_watch(x->worker);
+        return result == LOCK_BUSY ? SHARE_BUSY : result == LOCK_BLOCKED ? SHARE_BLOCKED : SHARE_LATER;
     }
-    return result == LOCK_GRANTED ? SHARE_GRANTED : result == LOCK_BUSY ? SHARE_BUSY : SHARE_LATER;
+    if ((state = check_locked_keys(x, s)) != SHARE_GRANTED)
+        key_locks_release(x->server->key_locks, s->request.id);
+    return state;
 }
 
 /* Call it after the keys were locked: a JOIN notes that its key is away before it looks for locks, so one of
@@ -142,20 +179,20 @@ static uint8_t put_borrowers(struct exec *x, uint64_t coordinator, struct slice 
     const struct routes *r = x->worker->routes.routes;
     struct joint_keys *j = x->server->joint_keys;
     struct joint_keys_sizes sizes = joint_keys_sizes(j);
-    uint8_t found = sizes.guests > 0 ? SHARE_HAS_GUESTS : 0, flags, db, mark[8];
+    uint8_t found = sizes.guests > 0 ? SHARE_HAS_GUESTS : 0, flags, mark[8];
     uint64_t last = 0;
     bool is_known; /* the coordinator is the key's home */
     struct node_id borrower;
-    struct slice name;
+    struct planned_write k;
 
-    while (sizes.away + sizes.guests > 0 && cut_key(&names, &flags, &db, &name)) {
-        if (!joint_keys_in_slot(j, slot_of_key(name)))
+    while (sizes.away + sizes.guests > 0 && cut_key(&names, &flags, &k)) {
+        if (!joint_keys_in_slot(j, slot_of_key(k.name)))
             continue;
-        if (joint_keys_place(j, db, name, &borrower) != JOINT_KEYS_HOME) {
+        if (joint_keys_place(j, k.db, k.name, &borrower) != JOINT_KEYS_HOME) {
             is_known = false;
-        } else if (joint_keys_is_guest(j, db, name) &&
-                   r->self != NOBODY) { /* perhaps after its home's answer */
-            uint16_t home = routes_holder(r, slot_of_key(name));
+        } else if (joint_keys_is_guest(j, k.db, k.name) && r->self != NOBODY) {
+            /* The key may have arrived after its home's answer. */
+            uint16_t home = routes_holder(r, slot_of_key(k.name));
 
             borrower = r->view->members[r->self].id;
             is_known = home < ROUTE_HERE && node_id_mark(&r->view->members[home].id) == coordinator;
@@ -174,7 +211,11 @@ static uint8_t put_borrowers(struct exec *x, uint64_t coordinator, struct slice 
 void lock_share_take(struct exec *x, uint64_t coordinator, struct slice body, const void *link,
                      struct out *answer)
 {
-    struct share s = {.request = {.id.node = coordinator, .link = link, .lease = lock_lease(x)},
+    struct share s = {.request = {.coordinator = link != NULL ? coordinator : 0,
+                                  .version = x->worker->routes.routes->version,
+                                  .link = link,
+                                  .max_wait = lock_max_wait(x),
+                                  .lease = link != NULL ? lock_lease(x) : lock_max_hold(x)},
                       .is_home = true};
     enum share_state state = read_share(x, body, &s) ? take(x, &s) : SHARE_FAILED;
     size_t at = out_mark(answer);
@@ -185,14 +226,20 @@ void lock_share_take(struct exec *x, uint64_t coordinator, struct slice body, co
     out_free(&s.keys);
     out_free(&s.nodes);
     out_append(answer, (uint8_t[]){(uint8_t)state, 0}, SHARE_ANSWER_BYTES);
+    if (state == SHARE_REFUSED)
+        out_append(answer, s.refusal, strlen(s.refusal));
     flags = state == SHARE_GRANTED ? put_borrowers(x, coordinator, s.names, answer) : 0;
-    if (!answer->failed)
-        answer->data[at + 1] = flags;
+    if (answer->failed)
+        return;
+    answer->data[at + 1] = flags;
+    /* This node could not pass its share on, after the others have executed theirs. */
+    if ((flags & SHARE_IS_BORROWED) && s.writes && hooks.joint_is_out_of_reach(x->worker))
+        answer->data[at] = SHARE_FAILED;
 }
 
 void lock_share_serve(struct exec *x, struct slice body)
 {
-    struct lock_id id = {x->asked->node, number_get(body.data, 8)};
+    struct lock_id id = span_id(number_get(body.data, 8));
     bool has_waited = x->asked->has_waited;
     size_t at = out_mark(x->out);
 
@@ -201,7 +248,61 @@ void lock_share_serve(struct exec *x, struct slice body)
         x->asked->status = PEER_OVERLOADED;
         return;
     }
-    lock_share_take(x, id.node, body, x->asked->link, x->out);
-    if (!has_waited && body.data[8] != 0 && !x->out->failed && x->out->data[at] == SHARE_BUSY)
+    lock_share_take(x, x->asked->node, body, x->asked->link, x->out);
+    if (!has_waited && (body.data[8] & LOCK_WAITS) && !x->out->failed && x->out->data[at] == SHARE_BUSY)
         (void)exec_park_early(x, (span){0}, after(x->steady, (span){KEY_LOCKS_LOOK_MS}), "another-node");
+}
+
+/* ---- the requests of a span ---- */
+
+/* A node on a detour may have a share of its own. And the coordinator may only have guessed that the joint
+ * node has a key. */
+static bool is_passed_on(struct exec *x, const struct peer_header *h, const struct entry *e)
+{
+    if (h->kind == PEER_TRANSACTION)
+        return (h->flags & PEER_HOPS) == HOPS_BY_ANOTHER;
+    return h->kind == PEER_REQUEST && e->key.data != NULL && x->worker->routes.routes != NULL &&
+           keys_holder(x->worker, x->db, key_slice(&e->key)) != ROUTE_HERE;
+}
+
+static struct span_state look_at_locks(struct worker *w, struct asked *asked, bool brings_share)
+{
+    struct span_state state =
+        key_locks_look(w->server->key_locks, asked->lock & PEER_LOCK_TOKEN, brings_share);
+
+    asked->has_all_locks =
+        state.is_granted && w->routes.routes != NULL && state.version == w->routes.routes->version;
+    return state;
+}
+
+bool lock_share_admits(struct exec *x, struct asked *asked, const struct entry *e)
+{
+    const struct peer_header *h = &asked->header;
+    struct span_state state;
+    uint64_t terms;
+
+    asked->lock = h->has_locks && !(h->marks & PEER_GUARDED) ? h->epoch : 0;
+    asked->has_all_locks = h->has_locks && asked->lock == 0;
+    asked->lacks_lock = asked->is_blocked = asked->frees_keys = false;
+    if (asked->lock == 0 || is_passed_on(x, h, e)) {
+        lock_share_resume(x->worker, asked);
+        return true;
+    }
+    asked->frees_keys = asked->lock & PEER_LOCK_ENDS;
+    state = look_at_locks(x->worker, asked, asked->frees_keys);
+    terms = asked->lock & PEER_LOCK_TERMS;
+    asked->lacks_lock = (terms != 0 && !state.is_granted) || (terms == PEER_LOCK_REPEATS && state.had_share);
+    return !asked->lacks_lock || (h->kind != PEER_BUNDLE && terms != PEER_LOCK_RESTARTS);
+}
+
+void lock_share_resume(struct worker *w, struct asked *asked)
+{
+    if (asked->lock != 0)
+        (void)look_at_locks(w, asked, false);
+}
+
+void lock_share_done(struct worker *w, const struct asked *asked)
+{
+    if (asked->frees_keys && !asked->lacks_lock && asked->status == PEER_OK)
+        key_locks_free_keys(w->server->key_locks, asked->lock & PEER_LOCK_TOKEN);
 }

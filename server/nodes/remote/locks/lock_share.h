@@ -1,8 +1,9 @@
 /* lock_share.h - locks this node's share of a span (locking.h). The coordinator does the same for its own.
  *
- *   LOCK     8 token   1 waits   2 number of nodes   8 mark of each node
- *            then for each key: 1 enum lock_key_flags   1 database   2 length   name
- *            answer: 1 enum share_state   1 enum share_flags   8 mark of each node that has borrowed a key
+ *   LOCK     8 token   1 enum lock_flags   2 number of nodes   8 mark of each node
+ *            then for each key: 1 enum lock_key_flags   4 bytes that it adds   1 database   2 length   name
+ *            answer: 1 enum share_state   1 enum share_flags   8 mark of each node that has borrowed a key,
+ *            or with SHARE_REFUSED the text of the error
  *   UNLOCK   has the token in place of the epoch, and gets no answer
  *
  * A LOCK that waits is answered after KEY_LOCKS_LOOK_MS at the latest, and keeps its place if it is sent
@@ -10,23 +11,31 @@
 #ifndef CORRAL_LOCK_SHARE_H
 #define CORRAL_LOCK_SHARE_H
 
-#include "cluster/node_id.h"
-#include "server/core/exec.h"
+#include "server/core/batch.h"
 
-enum { SHARE_HEAD_BYTES = 11, SHARE_ANSWER_BYTES = 2 };
+enum { SHARE_HEAD_BYTES = 11, SHARE_KEY_HEAD = 5, SHARE_ANSWER_BYTES = 2 };
+
+enum lock_flags {
+    LOCK_WAITS = 1,
+    LOCK_CAN_RESTART = 2 /* the span is a single read, so it can begin again if it loses its locks */
+};
 
 enum lock_key_flags {
     LOCK_KEY_WRITES = 1,
-    LOCK_KEY_AT_HOME = 2 /* the coordinator thinks that this node serves the key's slot */
+    LOCK_KEY_AT_HOME = 2, /* the coordinator thinks that this node serves the key's slot */
+    LOCK_KEY_ADDS = 4,    /* these two are as in struct key_growth */
+    LOCK_KEY_REPLACES = 8
 };
 
 enum share_state {
     SHARE_GRANTED,
     SHARE_BUSY,
-    SHARE_LENT,   /* near copies of a written key are being called in */
-    SHARE_LATER,  /* slots are moving */
-    SHARE_PAUSED, /* the requests would wait for the end of CLIENT PAUSE, and other clients for them */
-    SHARE_FAILED  /* the node cannot serve its keys */
+    SHARE_SOON,    /* near copies of a written key are being called in, or other spans add much data */
+    SHARE_LATER,   /* slots are moving */
+    SHARE_PAUSED,  /* the requests would wait for the end of CLIENT PAUSE, and other clients for them */
+    SHARE_REFUSED, /* the node is full, lacks a replica, or runs a long script */
+    SHARE_BLOCKED, /* a key is locked by a span that waits for a failed node */
+    SHARE_FAILED   /* the node cannot serve its keys */
 };
 
 enum share_flags {
@@ -43,16 +52,23 @@ void lock_share_serve(struct exec *x, struct slice body);
 /* The link over which these locks have come has closed. */
 void lock_share_lose_link(struct worker *w, const struct session *link);
 
-/* Returns how long a lock lasts at most. A request that waits for it must not fail because of this. */
-static inline span lock_lease(const struct exec *x)
+/* Call it when a frame has arrived, with its first request. Sets what `asked` says about its locks. Returns
+ * false if it lacks them, and so counts as late. The requests of a bundle then come again by themselves. */
+bool lock_share_admits(struct exec *x, struct asked *asked, const struct entry *e);
+/* Call it when the frame has waited. It is executed even if its locks have ended meanwhile. */
+void lock_share_resume(struct worker *w, struct asked *asked);
+/* Call it when a request or transaction has its answer. */
+void lock_share_done(struct worker *w, const struct asked *asked);
+
+/* Returns for how long others have to wait for a request or a client that does not go on. */
+static inline span lock_max_wait(const struct exec *x)
 {
     return (span){option_live(x->options, cluster_forward_timeout) / 2};
 }
-/* Returns after what time a silent node counts as failed. */
-span lock_max_silence(const struct exec *x);
-/* Returns true if the node is suspect, or has not answered pings for that long. Call it regularly. */
-bool lock_node_has_failed(const struct exec *x, const struct node_id *node);
-/* Every request that waits calls this. Ends the locks that have expired, or wait for a failed node. */
-void lock_share_sweep(struct exec *x);
+/* Returns for how long a coordinator keeps its locks while it waits for nodes that are busy. */
+static inline span lock_max_hold(const struct exec *x)
+{
+    return (span){option_live(x->options, cluster_forward_timeout) * 5};
+}
 
 #endif

@@ -4,7 +4,9 @@
 #include "server/core/post.h"
 #include "server/nodes/near/key_locks.h"
 #include "server/nodes/remote/ask/key_places.h"
+#include "server/nodes/remote/ask/outage.h"
 #include "server/nodes/remote/locks/lock_share.h"
+#include "server/nodes/remote/locks/lock_watch.h"
 #include "server/nodes/remote/locks/locking.h"
 #include "server/nodes/remote/snapshot/quiet_reads.h"
 #include "server/push/park.h"
@@ -19,10 +21,16 @@ struct used {
     struct out *keys; /* NULL: they are only looked at */
 };
 
+static struct locked_key locked_key_of(const struct exec *x, struct slice name, bool writes)
+{
+    return (struct locked_key){
+        .hash = store_key_in(x->store, x->db, name).hash, .writes = writes, .own_span = locking_token(x)};
+}
+
 static void use_key(void *arg, struct slice name)
 {
     struct used *u = arg;
-    struct locked_key key = {store_key_in(u->x->store, u->x->db, name).hash, u->writes};
+    struct locked_key key = locked_key_of(u->x, name, u->writes);
 
     if (u->keys != NULL)
         out_append(u->keys, &key, sizeof key);
@@ -71,7 +79,7 @@ static bool take_turn(struct exec *x, enum lock_kind kind, const struct out *key
                               .keys = (const void *)keys->data,
                               .keys_len = keys->failed ? 0 : keys->len / sizeof *rq.keys,
                               .waiter = address_of(s),
-                              .lease = lock_lease(x)};
+                              .max_wait = lock_max_wait(x)};
     bool is_alone = x->alone, waits;
 
     if (!(s->holding & HOLDS_LOCK_TURN))
@@ -79,7 +87,7 @@ static bool take_turn(struct exec *x, enum lock_kind kind, const struct out *key
     s->holding |= HOLDS_LOCK_TURN;
     if (key_locks_take(x->server->key_locks, &rq, x->steady) == LOCK_GRANTED)
         return true;
-    lock_share_sweep(x);
+    lock_watch(x->worker);
     x->alone = false; /* it has changed nothing yet */
     waits = exec_park_early(x, (span){0}, after(x->steady, (span){KEY_LOCKS_LOOK_MS}), waits_for_lock);
     x->alone = is_alone;
@@ -97,7 +105,7 @@ static bool go_on(struct session *s)
 
 bool lock_waits_admit_script(struct exec *x)
 {
-    if (x->worker->links == NULL || !routes_of_several(x->worker->routes.routes) || locking_covers(x))
+    if (x->worker->links == NULL || !routes_of_several(x->worker->routes.routes) || exec_has_locks(x))
         return true;
     return take_turn(x, LOCK_OF_SCRIPT, &(struct out){0}) && go_on(x->session);
 }
@@ -111,7 +119,7 @@ bool lock_waits_admit(struct exec *x, const struct command *c, const struct requ
 
     if (c->asks == ASK_BY_QUEUE ? t != NULL && transaction_has(t, may_use_any_key) : sorts_by_patterns(c, rq))
         return lock_waits_admit_script(x);
-    if (key_locks_some(x->server->key_locks) && !locking_covers(x))
+    if (key_locks_some(x->server->key_locks) && !exec_has_all_locks(x))
         use_keys(&used, c, rq);
     if (!used.is_locked)
         return go_on(x->session);
@@ -124,11 +132,49 @@ bool lock_waits_admit(struct exec *x, const struct command *c, const struct requ
     return is_admitted && go_on(x->session);
 }
 
+struct cache_read {
+    struct exec *x;
+    bool is_blocked, may_miss;
+};
+
+static void look_at_read(void *arg, struct slice name)
+{
+    struct cache_read *r = arg;
+
+    r->is_blocked =
+        r->is_blocked || key_locks_block(r->x->server->key_locks, locked_key_of(r->x, name, false));
+    r->may_miss &= outage_max_wait(r->x, 0, name) != MAX_WAIT_FULL;
+}
+
+bool lock_waits_in_vain(struct exec *x, const struct entry *e)
+{
+    const struct command *c = e->command;
+    struct cache_read read = {.x = x, .may_miss = true};
+
+    if (!key_locks_some_blocked(x->server->key_locks) || exec_has_all_locks(x) || command_is_script(c) ||
+        (command_flags(c, &e->request) & (CMD_READONLY | CMD_BLOCKING)) != CMD_READONLY ||
+        !(command_is_of_one_key(c, &e->request) || c->asks == ASK_HOLDERS_LIST ||
+          c->asks == ASK_HOLDERS_HITS))
+        return false;
+    keys_each(x, c, &e->request, look_at_read, &read);
+    if (!read.is_blocked || !read.may_miss)
+        return false;
+    if (x->asked != NULL) {
+        x->asked->status = PEER_NOT_MINE;
+        x->asked->is_blocked = true;
+        return true;
+    }
+    if (wait_budget_allows(x, wait_budget_began(x), (span){option_live(x->options, cluster_hold_ms)}))
+        return false;
+    wait_budget_charge(x, wait_budget_began(x));
+    return true;
+}
+
 bool lock_waits_delay_read(struct exec *x, const struct request *rq)
 {
     struct used used = {.x = x};
 
-    for (uint32_t i = 1; key_locks_some(x->server->key_locks) && !locking_covers(x) && i < rq->argc; i++)
+    for (uint32_t i = 1; key_locks_some(x->server->key_locks) && !exec_has_all_locks(x) && i < rq->argc; i++)
         use_key(&used, rq->argv[i]);
     return used.is_locked || !quiet_read_still_holds(x);
 }
@@ -146,19 +192,19 @@ bool lock_waits_pin(struct worker *w, const struct node_question *q, const struc
 {
     enum { ASKS_AGAIN_MS = 100 };
     struct key_locks *locks = w->server->key_locks;
-    struct lock_request turn = {.id = {.node = 1, .token = key->hash},
+    struct lock_request turn = {.id = {ID_OF_KEY, key->hash},
                                 .kind = LOCK_OF_WAITER,
-                                .keys = &(struct locked_key){key->hash, true},
+                                .keys = &(struct locked_key){.hash = key->hash, .writes = true},
                                 .keys_len = 1,
                                 .waiter = LOCK_POLLS,
-                                .lease = {ASKS_AGAIN_MS}};
+                                .max_wait = {ASKS_AGAIN_MS}};
 
     if (!key_locks_pin(locks, key->hash, q->header->flags & PEER_AWAITED ? node_id_mark(q->from) : 0)) {
         key_locks_release(locks, turn.id);
         return false;
     }
     (void)key_locks_take(locks, &turn, w->steady);
-    lock_share_sweep(&w->exec);
+    lock_watch(w);
     return true;
 }
 

@@ -6,13 +6,16 @@
 #ifndef CORRAL_LOCK_WAITS_H
 #define CORRAL_LOCK_WAITS_H
 
-#include "server/core/command.h"
+#include "server/core/batch.h"
 #include "server/core/node_question.h"
 
 /* Call it before a request is executed, and again when it is alone. Returns false if it waits. */
 bool lock_waits_admit(struct exec *x, const struct command *command, const struct request *rq);
 /* The same for a script that may use any key. No span gets locks here until lock_waits_end(). */
 bool lock_waits_admit_script(struct exec *x);
+/* Call it first. Returns true for a read of cache keys that waits no longer for a blocked span
+ * (lock_watch.h). A client's read then has to miss. That of another node was handed back. */
+bool lock_waits_in_vain(struct exec *x, const struct entry *e);
 /* For a request whose arguments are all keys. Returns true if it must not use what it has just read. */
 bool lock_waits_delay_read(struct exec *x, const struct request *rq);
 /* Returns true if a waiting request must not be served now, because it would push to a locked list. */

@@ -1,69 +1,28 @@
-#include "server/nodes/remote/locks/locking.h"
+#include "server/nodes/remote/locks/locking_inside.h"
 
 #include <stdlib.h>
 #include <sys/param.h>
 
 #include "protocol/key_names.h"
 #include "server/base/check.h"
+#include "server/command/admission/admission.h"
+#include "server/herd/protect.h"
 #include "server/net/conn.h"
 #include "server/nodes/control/control.h"
+#include "server/nodes/remote/ask/forward.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/ask/outage.h"
 #include "server/nodes/remote/ask/queue.h"
+#include "server/nodes/remote/hints/hints.h"
 #include "server/nodes/remote/link/link.h"
-#include "server/nodes/remote/locks/lock_share.h"
+#include "server/nodes/remote/locks/lock_watch.h"
 #include "server/nodes/remote/transaction_frame.h"
 #include "server/push/park.h"
 
 enum {
-    ACQUIRE_PART = 5, /* see rule 5 */
-    SLOW_ATTEMPTS_MAX = 3,
+    DOUBLINGS_MAX = 3, /* of ACQUIRE_MS, for slow links */
     AGAIN_MS = 5,
-    SLOT_BYTES = 2,
     NO_REQUESTS = 1 /* no request ends at this position */
-};
-
-/* One node of the span. */
-struct party {
-    struct locking *locking;
-    struct node_id id;
-    uint16_t member; /* or ROUTE_HERE */
-    enum { PARTY_OPEN, PARTY_ASKED, PARTY_BUSY, PARTY_GRANTED } state;
-    bool gets_all_keys;
-    bool may_have_entry;
-    struct call *call;
-};
-
-/* Why an attempt has to end, from the mildest reason to the worst. */
-enum setback {
-    NO_SETBACK,
-    NEEDS_OTHER_NODES,
-    KEY_IS_LENT,
-    TOO_SLOW,
-    NODE_IS_PAUSED,
-    SLOTS_MOVE,
-    NO_LOCKS,
-    NODE_IS_SILENT
-};
-
-struct locking {
-    struct session *session;
-    enum { BEGINS_ATTEMPT, ACQUIRES, HAS_ENDED_ATTEMPTS } step;
-    bool is_pipeline, was_fresh, writes, only_here, has_borrowed_key, has_hidden_key;
-    uint64_t ends, ends_if_borrowed; /* the latter is 0 while there is no request that needs homes */
-    struct out keys;                 /* each with its slot, and then as in a LOCK */
-    struct out borrowers;            /* the marks of the nodes that have to get all keys */
-    instant began, again;
-    instant moves_since; /* ms 0: the last attempt has met no moving slot */
-    unsigned slow_attempts;
-    /* The current attempt: */
-    uint64_t own_mark, token, version;
-    instant locks_since; /* no lock that it has is older */
-    enum setback setback;
-    bool has_queued;
-    unsigned queue; /* the party at which it has last waited, while it keeps its place or lock there */
-    unsigned under_way, parties_len;
-    struct party *parties; /* in the order of their ids */
 };
 
 /* ---- the keys ---- */
@@ -78,6 +37,8 @@ bool locking_begin(struct exec *x, bool is_pipeline)
         return false;
     l->session = s;
     l->is_pipeline = is_pipeline;
+    l->only_deletes = true;
+    l->behind_detour = NOBODY;
     l->was_fresh = s->outcome == PARK_FRESH;
     l->began = x->steady;
     s->locking = l;
@@ -87,6 +48,9 @@ bool locking_begin(struct exec *x, bool is_pipeline)
 
 struct adding {
     struct exec *x;
+    const struct command *command;
+    const struct request *rq;
+    uint32_t keys; /* so far */
     bool writes, has_origin;
 };
 
@@ -95,24 +59,29 @@ static void add_key(void *arg, struct slice name)
     struct adding *a = arg;
     struct exec *x = a->x;
     struct locking *l = x->session->locking;
+    struct key_growth growth =
+        a->writes ? admission_growth(a->command, a->rq, a->keys++) : (struct key_growth){0};
     unsigned slot = slot_of_key(name);
     uint8_t *p;
 
     a->has_origin |= (x->server->modes & SERVER_ORIGINS) && hooks.has_origin(x, x->db, name);
     if ((l->only_here && routes_holder(x->worker->routes.routes, slot) != ROUTE_HERE) ||
-        (p = out_room(&l->keys, SLOT_BYTES + 1 + KEY_NAME_HEAD + name.len)) == NULL)
+        (p = out_room(&l->keys, SLOT_BYTES + SHARE_KEY_HEAD + KEY_NAME_HEAD + name.len)) == NULL)
         return;
     p = number_put(p, slot, SLOT_BYTES);
-    *p++ = a->writes ? LOCK_KEY_WRITES : 0;
+    *p++ = (a->writes ? LOCK_KEY_WRITES : 0) | (growth.adds ? LOCK_KEY_ADDS : 0) |
+           (growth.replaces ? LOCK_KEY_REPLACES : 0);
+    p = number_put(p, growth.bytes, 4);
     out_commit(&l->keys, key_name_put(p, x->db, name));
     l->writes |= a->writes;
 }
 
 bool locking_add(struct exec *x, const struct command *c, const struct request *rq)
 {
-    struct adding a = {.x = x, .writes = command_flags(c, rq) & CMD_WRITE};
+    struct adding a = {.x = x, .command = c, .rq = rq, .writes = command_flags(c, rq) & CMD_WRITE};
 
     if (c->asks != ASK_BY_QUEUE) {
+        x->session->locking->only_deletes &= !x->session->locking->is_pipeline && request_deletes(c, rq);
         keys_each(x, c, rq, add_key, &a);
         return !a.has_origin;
     }
@@ -134,17 +103,6 @@ void locking_extend(struct exec *x, const struct entry *e, bool needs_homes)
     l->ends = queue_place(x->session, e->end);
 }
 
-/* Returns the home of the next key, and cuts off what a LOCK says about it. */
-static uint16_t cut_key(const struct routes *routes, struct slice *keys, struct slice *record)
-{
-    unsigned slot = (unsigned)number_get(keys->data, SLOT_BYTES);
-
-    *record = (struct slice){keys->data + SLOT_BYTES,
-                             1 + KEY_NAME_HEAD + number_get(keys->data + SLOT_BYTES + 2, 2)};
-    *keys = (struct slice){record->data + record->len, keys->len - SLOT_BYTES - record->len};
-    return routes_holder(routes, slot);
-}
-
 /* ---- the nodes ---- */
 
 static void set_back(struct locking *l, enum setback why)
@@ -153,13 +111,10 @@ static void set_back(struct locking *l, enum setback why)
         l->setback = why;
 }
 
-static bool is_borrower(const struct locking *l, uint64_t mark)
+static void set_back_by(struct party *p, enum setback why)
 {
-    size_t at = 0;
-
-    while (at < l->borrowers.len && memcmp(l->borrowers.data + at, &mark, sizeof mark) != 0)
-        at += sizeof mark;
-    return at < l->borrowers.len;
+    p->setback = why;
+    set_back(p->locking, why);
 }
 
 static void note_borrower(struct locking *l, uint64_t mark)
@@ -182,13 +137,16 @@ static int compare_parties(const void *a, const void *b)
 static void add_party(struct exec *x, struct locking *l, uint16_t member)
 {
     const struct routes *r = x->worker->routes.routes;
-    struct party *p = &l->parties[l->parties_len++];
+    struct party *p = &l->parties[l->parties_len];
     const struct link *link = links_to(x->worker->links, member);
 
+    if (has_mark(&l->omitted, node_id_mark(&r->view->members[member].id)))
+        return;
+    l->parties_len++;
     *p = (struct party){.locking = l, .id = r->view->members[member].id, .member = member};
     p->gets_all_keys = is_borrower(l, node_id_mark(&p->id));
     if (link == NULL || link_is_bad(link))
-        set_back(l, NO_LOCKS);
+        set_back_by(p, link == NULL ? NO_LOCKS : NODE_IS_DOWN);
     else
         p->gets_all_keys |= link->has_guests;
 }
@@ -216,16 +174,16 @@ static void begin_attempt(struct exec *x, struct locking *l)
     l->token = key_locks_token(x->server->key_locks);
     l->version = r->version;
     l->has_queued = l->has_borrowed_key = l->has_hidden_key = false;
-    l->setback = l->parties == NULL || l->keys.failed ? NO_LOCKS : NO_SETBACK;
+    l->setback = l->parties == NULL || l->keys.failed || l->omitted.failed ? NO_LOCKS : NO_SETBACK;
     if (l->setback != NO_SETBACK)
         return;
     is_party = (bool *)(l->parties + members + 1);
     for (struct slice keys = {l->keys.data, l->keys.len}, record; keys.len > 0;) {
         uint16_t home = cut_key(r, &keys, &record);
 
-        if (home == ROUTE_NOBODY)
+        if (home == ROUTE_NOBODY && !l->omits_unserved)
             set_back(l, SLOTS_MOVE);
-        else if (home != ROUTE_HERE)
+        else if (home < ROUTE_HERE)
             is_party[home] = true;
     }
     add_this_node(x, l);
@@ -241,14 +199,16 @@ static void begin_attempt(struct exec *x, struct locking *l)
 static void write_share(const struct exec *x, const struct party *p, bool waits, struct out *body)
 {
     const struct locking *l = p->locking;
+    bool is_omitted = has_mark(&l->omitted, node_id_mark(&p->id)); /* only the coordinator takes part then */
+    uint8_t flags = (waits ? LOCK_WAITS : 0) | (l->can_restart ? LOCK_CAN_RESTART : 0);
     uint8_t *at = out_room(body, SHARE_HEAD_BYTES + 8 * l->parties_len + l->keys.len);
 
     if (at == NULL)
         return;
-    at = number_put(number_put(number_put(at, l->token, 8), waits, 1), l->parties_len, 2);
+    at = number_put(number_put(number_put(at, l->token, 8), flags, 1), l->parties_len, 2);
     for (unsigned i = 0; i < l->parties_len; i++)
         at = number_put(at, node_id_mark(&l->parties[i].id), 8);
-    for (struct slice keys = {l->keys.data, l->keys.len}, record; keys.len > 0;) {
+    for (struct slice keys = {l->keys.data, is_omitted ? 0 : l->keys.len}, record; keys.len > 0;) {
         bool is_home = cut_key(x->worker->routes.routes, &keys, &record) == p->member;
 
         if (!is_home && !p->gets_all_keys)
@@ -262,16 +222,17 @@ static void write_share(const struct exec *x, const struct party *p, bool waits,
 
 static void take_answer(struct party *p, struct slice answer)
 {
-    static const enum setback setbacks[] = {[SHARE_LENT] = KEY_IS_LENT,
-                                            [SHARE_LATER] = SLOTS_MOVE,
-                                            [SHARE_PAUSED] = NODE_IS_PAUSED,
-                                            [SHARE_FAILED] = NO_LOCKS};
+    static const enum setback setbacks[] = {
+        [SHARE_SOON] = IS_TOO_EARLY,    [SHARE_LATER] = SLOTS_MOVE,       [SHARE_PAUSED] = NODE_IS_PAUSED,
+        [SHARE_REFUSED] = NODE_REFUSES, [SHARE_BLOCKED] = KEY_IS_BLOCKED, [SHARE_FAILED] = NODE_IS_DOWN};
     struct locking *l = p->locking;
     uint8_t state = answer.len >= SHARE_ANSWER_BYTES ? answer.data[0] : SHARE_FAILED;
 
-    set_back(l, state <= SHARE_FAILED ? setbacks[state] : NO_LOCKS);
+    set_back_by(p, state <= SHARE_FAILED ? setbacks[state] : NO_LOCKS);
     p->state = state == SHARE_GRANTED ? PARTY_GRANTED : state == SHARE_BUSY ? PARTY_BUSY : PARTY_OPEN;
     l->has_queued |= state == SHARE_BUSY;
+    if (state == SHARE_REFUSED && l->refusal.len == 0)
+        out_append(&l->refusal, answer.data + SHARE_ANSWER_BYTES, answer.len - SHARE_ANSWER_BYTES);
     if (state != SHARE_GRANTED)
         return;
     l->has_borrowed_key |= (answer.data[1] & SHARE_IS_BORROWED) != 0;
@@ -292,7 +253,9 @@ static void end_call(struct party *p, enum call_end end)
     p->call = NULL;
     p->state = PARTY_OPEN;
     if (end != CALL_ANSWERED)
-        set_back(l, end == CALL_LOST || end == CALL_BUSY ? NODE_IS_SILENT : SLOTS_MOVE);
+        set_back_by(p, end == CALL_LOST || end == CALL_BUSY ? NODE_IS_SILENT
+                       : end == CALL_REFUSED                ? TOO_SLOW
+                                                            : SLOTS_MOVE);
     if (--l->under_way == 0 || end != CALL_ANSWERED)
         conn_wake_later(conn_of(l->session), PARK_WOKEN);
 }
@@ -315,17 +278,11 @@ static void on_answered(void *arg, struct call *call, const struct call_answer *
         call->link->has_guests = answer->bytes.data[1] & SHARE_HAS_GUESTS;
 }
 
-/* A write waits for a silent node as long as it would without locks. A pipeline loses nothing without them.
- */
-static bool is_patient(const struct locking *l)
-{
-    return l->writes && !l->is_pipeline;
-}
-
 /* A span may have waited for a lock of another one that needs the same node, and has found it silent. */
 static bool has_waited_for_silent(const struct exec *x, const struct party *p)
 {
-    return !is_patient(p->locking) && since(x->steady, p->locking->began).ms >= KEY_LOCKS_LOOK_MS &&
+    return !is_patient(p->locking) &&
+           (since(x->steady, p->locking->began).ms >= KEY_LOCKS_LOOK_MS || wait_budget_is_charged(x)) &&
            lock_node_has_failed(x, &p->id);
 }
 
@@ -334,16 +291,14 @@ static void ask_other(struct exec *x, struct party *p, struct slice body)
     struct locking *l = p->locking;
     const struct link *link = links_to(x->worker->links, p->member);
     struct call_options o = {.kind = PEER_LOCK,
-                             .max_wait_ms = (uint32_t)option_live(x->options, cluster_forward_timeout),
+                             .max_wait_ms = (uint32_t)lock_max_wait(x).ms,
                              .silence_ms = is_patient(l) ? 0 : (uint32_t)lock_max_silence(x).ms,
                              .done = link_is_up(link) ? on_answered : on_connected,
                              .told = call_waits_if_busy,
                              .arg = p};
 
-    if (has_waited_for_silent(x, p)) {
-        set_back(l, NODE_IS_SILENT);
-        return;
-    }
+    if (has_waited_for_silent(x, p)) /* only a call that fails makes the next requests take a detour */
+        o.silence_ms = KEY_LOCKS_LOOK_MS;
     if (!link_is_up(link))
         p->call = call_connect(x->worker, p->member, &o);
     else if (link_takes(link, PEER_LOCK))
@@ -382,7 +337,7 @@ static void unlock(struct worker *w, struct party *p)
     l->under_way -= p->call != NULL;
     call_forget(&p->call);
     if (p->may_have_entry && p->member == ROUTE_HERE)
-        key_locks_release(w->server->key_locks, (struct lock_id){node_id_mark(&p->id), l->token});
+        key_locks_release(w->server->key_locks, span_id(l->token));
     else if (p->may_have_entry)
         calls_unlock(w, &p->id, l->token);
     p->may_have_entry = false;
@@ -395,6 +350,12 @@ static void unlock_from(struct worker *w, struct locking *l, unsigned first)
 {
     for (unsigned i = first; i < l->parties_len; i++)
         unlock(w, &l->parties[i]);
+}
+
+static void go_on_without_locks(struct worker *w, struct session *s)
+{
+    unlock_from(w, s->locking, 0);
+    s->has_locks = s->has_all_locks = false;
 }
 
 /* ---- attempts ---- */
@@ -430,8 +391,7 @@ static bool connects_in_vain(const struct exec *x, const struct party *p)
 {
     int64_t ms = since(x->steady, p->locking->locks_since).ms;
 
-    return (is_patient(p->locking) ? ms >= option_live(x->options, cluster_forward_timeout) : ms > 0) &&
-           lock_node_has_failed(x, &p->id);
+    return (is_patient(p->locking) ? ms >= lock_max_wait(x).ms : ms > 0) && lock_node_has_failed(x, &p->id);
 }
 
 static void watch_over_calls(struct exec *x, struct locking *l)
@@ -440,7 +400,7 @@ static void watch_over_calls(struct exec *x, struct locking *l)
         if (p->state == PARTY_GRANTED && l->setback != NO_SETBACK)
             unlock(x->worker, p);
         else if (p->state == PARTY_ASKED && !p->may_have_entry && connects_in_vain(x, p))
-            set_back(l, NODE_IS_SILENT);
+            set_back_by(p, NODE_IS_SILENT);
     }
 }
 
@@ -456,7 +416,9 @@ static bool has_some_lock(const struct locking *l)
 /* Rule 5. If the span lost its place in a long queue, it would never get to the front. */
 static void return_old_locks(struct exec *x, struct locking *l)
 {
-    if (!has_some_lock(l) || since(x->steady, l->locks_since).ms <= lock_lease(x).ms / ACQUIRE_PART)
+    int64_t max_ms = (int64_t)ACQUIRE_MS << (l->has_queued ? 0 : MIN(l->slow_attempts, DOUBLINGS_MAX));
+
+    if (!has_some_lock(l) || since(x->steady, l->locks_since).ms <= max_ms)
         return;
     if (l->is_pipeline || l->queue == 0 || l->parties[0].state != PARTY_GRANTED) {
         set_back(l, TOO_SLOW);
@@ -489,7 +451,7 @@ static enum progress attempt(struct exec *x, struct locking *l)
         first = next_to_ask(l);
         if (l->under_way > 0)
             watch_over_calls(x, l);
-        if (l->under_way > 0 && l->setback < NO_LOCKS)
+        if (l->under_way > 0 && l->setback < KEY_IS_BLOCKED)
             return WAITS;
         if (l->setback != NO_SETBACK || first == l->parties_len)
             return l->setback != NO_SETBACK ? IS_SET_BACK : HAS_LOCKS;
@@ -525,38 +487,56 @@ static bool may_wait_for_slots(struct exec *x, struct locking *l)
 
 static bool tries_again(struct exec *x, struct locking *l)
 {
-    bool is_overdue = since(x->steady, l->began).ms >= option_live(x->options, cluster_busy_timeout);
+    bool is_overdue = since(x->steady, l->began).ms >= option_live(x->options, cluster_forward_timeout) +
+                                                           option_live(x->options, cluster_busy_timeout);
 
     if (l->setback != SLOTS_MOVE)
         l->moves_since = (instant){0};
-    l->again = after(x->steady, (span){l->setback == NODE_IS_PAUSED ? KEY_LOCKS_LOOK_MS : AGAIN_MS});
+    l->again = after(
+        x->steady,
+        (span){l->setback == NODE_IS_PAUSED || l->setback == KEY_IS_BLOCKED ? KEY_LOCKS_LOOK_MS : AGAIN_MS});
     switch (l->setback) {
     case NEEDS_OTHER_NODES: l->again = x->steady; return !is_overdue;
-    case KEY_IS_LENT: l->again = after(x->steady, (span){1}); return !is_overdue;
-    case TOO_SLOW:
-        l->slow_attempts += !l->has_queued;
-        return !l->is_pipeline && !is_overdue && l->slow_attempts < SLOW_ATTEMPTS_MAX;
+    case IS_TOO_EARLY: l->again = after(x->steady, (span){1}); return !is_overdue;
+    case TOO_SLOW: l->slow_attempts += !l->has_queued; return !l->is_pipeline && !is_overdue;
     case NODE_IS_PAUSED: l->began = x->steady; return !l->is_pipeline;
-    case SLOTS_MOVE: return !l->is_pipeline && may_wait_for_slots(x, l);
+    case SLOTS_MOVE:
+        if (!l->is_pipeline && may_wait_for_slots(x, l))
+            return true;
+        [[fallthrough]];
+    case KEY_IS_BLOCKED:
+    case NODE_IS_DOWN:
+    case NODE_IS_SILENT: return !is_overdue && lock_outage_needs_locks(x, l) && lock_outage_goes_on(x, l);
     case NO_SETBACK:
     case NO_LOCKS:
-    case NODE_IS_SILENT: break;
+    case NODE_REFUSES: break;
     }
     return false;
 }
 
-/* The time that was lost for an unavailable node counts towards that of the requests. */
-static void give_up(struct exec *x, struct locking *l)
+/* The time that was lost for an unavailable node counts towards that of the requests. A request that may not
+ * wait at all, because its node stops, is not refused. */
+static void give_up(struct exec *x, struct locking *l, enum progress progress)
 {
     unlock_from(x->worker, l, 0);
+    l->is_refused = (progress == IS_SET_BACK || l->setback == NODE_REFUSES) && l->setback != NO_LOCKS &&
+                    l->writes && lock_outage_needs_locks(x, l);
     if (l->setback == NODE_IS_SILENT)
         wait_budget_charge(x, is_patient(l) ? l->locks_since : l->began);
     else if (l->moves_since.ms != 0 && is_before(l->moves_since, x->steady))
         wait_budget_charge(x, l->moves_since);
     if (l->is_pipeline)
         x->session->unlocked_until = MAX(x->session->unlocked_until, l->ends);
-    else
+    else if (!l->is_refused)
         counter_add(x->counters, locks_skipped, 1);
+}
+
+static void look_at_routes(const struct exec *x, struct session *s)
+{
+    const struct locking *l = s->locking;
+
+    s->has_all_locks = s->has_locks && l->version == x->worker->routes.routes->version &&
+                       !has_mark(&l->omitted, l->own_mark);
 }
 
 static enum progress acquire(struct exec *x, struct locking *l)
@@ -594,7 +574,10 @@ bool locking_acquire(struct exec *x)
     if ((s->has_locks = progress == HAS_LOCKS))
         counter_add(x->counters, locks_taken, 1);
     else if (!l->only_here)
-        give_up(x, l);
+        give_up(x, l, progress);
+    l->until = after(l->locks_since, lock_max_hold(x));
+    l->unlocks_early = l->writes && !l->has_borrowed_key && lock_outage_needs_locks(x, l);
+    look_at_routes(x, s);
     if (l->is_pipeline && (!s->has_locks || l->ends == NO_REQUESTS))
         locking_end(x->worker, s);
     return true;
@@ -602,13 +585,76 @@ bool locking_acquire(struct exec *x)
 
 bool locking_ready(struct exec *x, const struct entry *e)
 {
-    if (locking_covers(x) || x->session->locking != NULL || !locking_begin(x, false))
+    struct locking *l;
+
+    if (exec_has_locks(x) || x->session->locking != NULL || !locking_begin(x, false))
         return true;
     locking_extend(x, e, false);
+    l = x->session->locking;
+    l->may_miss = e->command->asks == ASK_HOLDERS_LIST;
+    l->is_transaction = e->command->asks == ASK_BY_QUEUE;
+    l->validates_itself = x->session->gather != NULL;
+    l->can_restart = l->validates_itself || (e->command->flags & CMD_READONLY);
     if (locking_add(x, e->command, &e->request))
         return locking_acquire(x);
-    x->session->locking->step = HAS_ENDED_ATTEMPTS;
+    l->step = HAS_ENDED_ATTEMPTS;
     return true;
+}
+
+static void end_load(void *arg, struct slice name)
+{
+    struct exec *x = arg;
+    struct key key = store_key_in(x->store, x->db, name);
+
+    protect_refused(x, &key);
+}
+
+static bool is_refused_with(const struct locking *l, const char *code)
+{
+    return slice_begins_with((struct slice){l->refusal.data, l->refusal.len}, slice_of(code));
+}
+
+/* Only the readers at this node learn at once that the values will not come. */
+bool locking_refuses(struct exec *x, const struct entry *e)
+{
+    const struct locking *l = x->session->locking;
+    bool is_exec = e->command->asks == ASK_BY_QUEUE;
+
+    if (l == NULL || !l->is_refused)
+        return false;
+    if (l->behind_detour != NOBODY)
+        return true;
+    if (l->setback != NODE_REFUSES) {
+        counter_add(x->counters, gather_lost, 1);
+        forward_tell_unreached(x, &e->request, hints_note(x, e->command, &e->request));
+        return true;
+    }
+    keys_each(x, e->command, &e->request, end_load, x);
+    if (is_refused_with(l, "BUSY"))
+        hints_note_busy(x, e->command, &e->request);
+    counter_add(x->counters, scripts_busy_refused, is_refused_with(l, "BUSY"));
+    counter_add(x->counters, oom_refused, is_refused_with(l, "OOM"));
+    counter_add(x->counters, standby_writes_refused, is_refused_with(l, "NOREPLICAS"));
+    counter_add(x->counters, transactions_aborted, is_exec);
+    reply_error(x, "%s%.*s", is_exec ? "EXECABORT Transaction discarded because of: " : "",
+                (int)l->refusal.len, (const char *)l->refusal.data);
+    return true;
+}
+
+bool locking_again(struct exec *x)
+{
+    struct locking *l = x->session->locking;
+
+    go_on_without_locks(x->worker, x->session);
+    l->step = BEGINS_ATTEMPT;
+    l->can_restart = false;
+    l->began = x->steady;
+    return locking_acquire(x);
+}
+
+uint16_t locking_detour(const struct session *s)
+{
+    return s->locking != NULL ? s->locking->behind_detour : NOBODY;
 }
 
 bool locking_try_here(struct exec *x, const struct entry *e)
@@ -625,12 +671,6 @@ bool locking_try_here(struct exec *x, const struct entry *e)
 
 /* ---- while the requests are executed ---- */
 
-static void go_on_without_locks(struct worker *w, struct session *s)
-{
-    unlock_from(w, s->locking, 0);
-    s->has_locks = false;
-}
-
 bool locking_resume(struct exec *x, const struct entry *e)
 {
     struct session *s = x->session;
@@ -639,14 +679,13 @@ bool locking_resume(struct exec *x, const struct entry *e)
         return false;
     if (s->locking != NULL && queue_place(s, e->end) > s->locking->ends)
         locking_end(x->worker, s);
-    if (s->has_locks && since(x->steady, s->locking->locks_since).ms >= lock_lease(x).ms)
+    if (s->has_locks && !is_before(x->steady, s->locking->until))
         go_on_without_locks(x->worker, s); /* other spans may have them by now */
+    if (s->has_locks && s->locking->is_pipeline && s->queue == NULL && s->gather == NULL &&
+        lock_outage_has_gaps(x->worker->routes.routes, s->locking))
+        locking_end(x->worker, s);
+    look_at_routes(x, s);
     return true;
-}
-
-struct lock_id locking_id(const struct session *s)
-{
-    return s->has_locks ? (struct lock_id){s->locking->own_mark, s->locking->token} : (struct lock_id){0};
 }
 
 uint64_t locking_ends(const struct session *s)
@@ -670,12 +709,21 @@ static bool waits_for_load(const struct session *s)
            (s->yields || (s->holding & HOLDS_FILL) || (queue_waits_long(s) && queue_first(s)->row->leases));
 }
 
+/* The client may never read its replies. */
+static void wait_for_client(struct worker *w, struct locking *l)
+{
+    l->until.ms = MIN(l->until.ms, after(w->steady, lock_max_wait(&w->exec)).ms);
+    key_locks_renew(w->server->key_locks, l->token, l->until, false);
+}
+
 void locking_pause(struct worker *w, struct session *s, bool is_done)
 {
     if (is_done)
         locking_end(w, s);
     else if (s->has_locks && waits_for_load(s))
         go_on_without_locks(w, s);
+    else if (s->has_locks && s->parked == PARK_NOT)
+        wait_for_client(w, s->locking);
 }
 
 void locking_end(struct worker *w, struct session *s)
@@ -687,10 +735,12 @@ void locking_end(struct worker *w, struct session *s)
     unlock_from(w, l, 0);
     CHECK(l->under_way == 0);
     s->locking = NULL;
-    s->has_locks = false;
+    s->has_locks = s->has_all_locks = false;
     s->holding &= ~(unsigned)HOLDS_LOCKS;
     out_free(&l->keys);
     out_free(&l->borrowers);
+    out_free(&l->omitted);
+    out_free(&l->refusal);
     free(l->parties);
     free(l);
 }

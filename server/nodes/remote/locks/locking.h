@@ -16,26 +16,28 @@
  * 4. A script that may use any key excludes all spans at its node. If it needs a locked key of another node,
  *    it waits for that span. But if the span also needs the script's node, it cannot have begun, so the
  *    script takes the key. By rule 2, the span then locks it there.
- * 5. Locks are leases, and nothing is undone or finished for a failed node. They end after half of
- *    cluster-forward-timeout, or when a request waits for them and one of their nodes has failed. If a span
- *    needs a fifth of that time to get its locks, it returns them and begins again. But a single request
- *    keeps its place in the queue in which it waits, and tries the other nodes when it is at the front.
- * 6. If the locks cannot be had, a pipeline goes to one node after the other (request/round.h). A single
- *    request waits for a moving slot or a pause. It goes on without locks if a node does not answer, or is of
- *    0.4.0. A path that has only been slow or lossy is no reason.
- * 7. A request that waits for another client's load has no locks, because that client has to store the
- *    value. */
+ * 5. A node keeps its locks until the coordinator needs them no more (lock_watch.h). If a span is slow to get
+ *    them, it returns them and begins again. But a single request keeps its place in the queue in which it
+ *    waits, and tries the other nodes when it is at the front.
+ * 6. If a node is unavailable, a pipeline goes to one node after the other (request/round.h), and a delete
+ *    of cache keys goes on without locks. Other requests wait without any lock, for as long as they would
+ *    wait for that node (ask/outage.h). Then a write is refused as a whole, and a read *omits* the node.
+ * 7. One node may execute its share without a lock, because all others have theirs meanwhile. This may be
+ *    an omitted node, or the successor of a failed one. The keys of further such nodes get no reply.
+ * 8. If only a link is cut, a read omits the node and takes a detour, and MSET or DEL gets a third node as
+ *    its coordinator. A share that is lost on its way is sent again, and its lock keeps it from doing harm.
+ * 9. A node frees the keys of a single write as soon as it has executed its share, so rule 7 does not apply.
+ *    It still excludes scripts until the UNLOCK, because of rule 4.
+ * 10. A request that waits for another client's load has no locks, because that client has to store the
+ *     value.
+ * 11. A node grants no locks for a write that it would refuse, for example because it is full. It lets the
+ *     values use its overdraft later. So it refuses a whole request, and not just its part. */
 #ifndef CORRAL_LOCKING_H
 #define CORRAL_LOCKING_H
 
+#include "cluster/node_id.h"
 #include "server/core/batch.h"
 #include "server/nodes/near/key_locks.h"
-
-/* Returns true if the current request has its locks. */
-static inline bool locking_covers(const struct exec *x)
-{
-    return x->session->has_locks || (x->asked != NULL && x->asked->header.has_locks);
-}
 
 /* ---- beginning a span ---- */
 
@@ -49,17 +51,35 @@ bool locking_add(struct exec *x, const struct command *command, const struct req
  * which the joint node might have to fetch locked keys. So if some key is borrowed, the span ends before it.
  */
 void locking_extend(struct exec *x, const struct entry *e, bool needs_homes);
-/* Gets the locks. Returns false if the request waits. Otherwise, locking_covers() says whether it has them.
+/* Gets the locks. Returns false if the request waits. Otherwise, exec_has_locks() says whether it has them.
  */
 bool locking_acquire(struct exec *x);
 
 /* Does all this for one request, unless that has happened already. */
 bool locking_ready(struct exec *x, const struct entry *e);
+/* Returns true if the session's single request has got an error by rule 6 or 11, or has to take a detour. */
+bool locking_refuses(struct exec *x, const struct entry *e);
+/* Returns the unreachable member if the request has to take a detour, and otherwise NOBODY. */
+uint16_t locking_detour(const struct session *s);
 /* Locks only the request's keys at this node. Returns false if that is not possible at once. */
 bool locking_try_here(struct exec *x, const struct entry *e);
 
-/* Returns the id of the session's locks, or zeros if it has none. */
-struct lock_id locking_id(const struct session *s);
+/* ---- while the requests are executed ---- */
+
+/* Returns the token of the current request's locks, or 0. */
+uint64_t locking_token(const struct exec *x);
+/* With exec_has_locks(): returns enum peer_lock for a frame that may be executed until this time. */
+uint64_t locking_for_frame(const struct exec *x, instant deadline);
+/* Returns true for a single read that has to begin again if a node refuses its part. */
+bool locking_may_restart(const struct exec *x);
+/* For such a read, without its gather: gets new locks. Returns false if it waits. */
+bool locking_again(struct exec *x);
+/* With session->has_locks: returns true if a key may go to this holder by rule 7. `stays`: it has gone there
+ * before. `is_new`: it has gone nowhere yet. *unlocked is 0 at first, and then the mark of the one node. */
+bool locking_admits(const struct exec *x, uint16_t holder, bool stays, bool is_new, uint64_t *unlocked);
+/* Returns true if the lost share of this node may be sent again by rule 8. */
+bool locking_may_repeat(const struct worker *w, const struct session *s, const struct node_id *node,
+                        bool is_idempotent);
 
 /* ---- with HOLDS_LOCKS ---- */
 

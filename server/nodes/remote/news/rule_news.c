@@ -24,6 +24,7 @@ enum {
     /* Rule 4: how long a node that has left may take new requests, and how long the others wait for that. */
     LAST_REQUESTS_MS = 1000,
     LEFT_WAIT_MS = 1500,
+    WITHOUT_QUORUM_MS = 500, /* rule 3: how long a node without a quorum relies on an answer */
 };
 
 /* The flags of struct rules_standing. */
@@ -54,16 +55,17 @@ struct peer {
 struct rule_news {
     pthread_mutex_t lock; /* for the peers. No other lock is taken while it is held */
     struct peer *peers;
-    uint64_t lapses;     /* how often this node has fallen behind */
-    uint64_t lapsed_for; /* the version of the routes that have caused the last time */
-    _Atomic bool is_due; /* worker 0 has to look before its next tick */
+    uint64_t lapses;         /* how often this node has fallen behind */
+    uint64_t lapsed_for;     /* the version of the routes that have caused the last time */
+    _Atomic bool is_due;     /* worker 0 has to look before its next tick */
+    _Atomic bool had_quorum; /* at the last tick */
     /* In ticks: when this node has left, and when another one last ceased to be a member. 0: never */
     _Atomic int64_t left_ms, other_left_ms;
     /* Only for worker 0: */
     instant differs_since[KEY_RULES]; /* ms 0: all nodes agree */
     instant waits_since;              /* for a confirmation, or to catch up; ms 0: it does not */
     struct timer timer;
-    bool had_quorum;
+    instant last_behind;      /* when it was last behind */
     uint64_t password_serial; /* of the last requirepass that all nodes are known to have */
 };
 
@@ -266,6 +268,13 @@ static bool serves(const struct server *server, const struct routes *r)
     return holds_granules(r->view, r->self) && !lease_is_over(server);
 }
 
+/* Returns true if neither a lease nor the voters would tell this node that it is cut off. */
+static bool relies_on_others(const struct server *server, const struct routes *r)
+{
+    return serving_is_strict(&server->serving) && r->self != NOBODY && !holds_granules(r->view, r->self) &&
+           !(server->rule_news->had_quorum && control_has_quorum(server->control));
+}
+
 static bool meets_node(const struct routes *before, const struct routes *next)
 {
     for (uint16_t i = 0; i < next->view->member_count; i++) {
@@ -346,9 +355,10 @@ static bool grants_only_to_members(const struct server *server, const struct rou
 static struct rules_standing own_standing(struct server *server, const struct node_id *asker)
 {
     const struct routes *r = routes_pin_current(server);
-    struct rules_standing s = {.flags = STANDING_VALID | (is_behind(server) ? 0 : STANDING_CURRENT)};
+    struct rules_standing s = {.flags = STANDING_VALID};
 
     if (r != NULL) {
+        s.flags |= !is_behind(server) && !relies_on_others(server, r) ? STANDING_CURRENT : 0;
         s.members = digest_of_members(r->view);
         s.flags |= serves(server, r) ? STANDING_SERVES : 0;
         s.flags |= grants_only_to_members(server, r) ? STANDING_MEMBERS_ONLY : 0;
@@ -416,6 +426,7 @@ static void catch_up(struct server *server, const struct routes *r)
     /* The control thread counts a lapse before it publishes the routes that have caused it. */
     if (one || (all && n->lapsed_for <= r->version))
         atomic_fetch_and(&server->modes, ~(unsigned)SERVER_BEHIND);
+    n->last_behind = clock_steady();
 }
 
 /* Rule 1. Returns the last change that is confirmed, or 0. *all_save: all nodes have it in a file. */
@@ -646,12 +657,16 @@ void rule_news_turn(struct worker *w)
 }
 
 /* A node without granules has no lease that could expire while it is cut off. */
-static void check_quorum(struct server *server)
+static void check_quorum(struct server *server, instant now)
 {
     struct rule_news *n = server->rule_news;
     bool has_quorum = server->control != NULL && control_has_quorum(server->control);
+    const struct routes *r = routes_pin_current(server);
+    bool is_outdated = r != NULL && !is_behind(server) && relies_on_others(server, r) &&
+                       (has_quorum || since(now, n->last_behind).ms > WITHOUT_QUORUM_MS);
 
-    if (n->had_quorum && !has_quorum)
+    routes_unpin(&r);
+    if (is_outdated || (n->had_quorum && !has_quorum))
         fall_behind(server, 0);
     n->had_quorum = has_quorum;
 }
@@ -659,7 +674,7 @@ static void check_quorum(struct server *server)
 void rule_news_tick(struct worker *w)
 {
     settings_tick(w->server, w->steady);
-    check_quorum(w->server);
+    check_quorum(w->server, w->steady);
     look(w, true);
 }
 

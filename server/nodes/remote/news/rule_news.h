@@ -15,7 +15,8 @@
  *    none. Its clients' requests for keys are then treated as if no node served these keys.
  * 3. It has caught up when a node that is not behind has answered since then, or else when all living
  *    members have, and include a majority of the voters. If it holds granules, that one node must serve, too.
- *    Only nodes that see it alive count, because they make the next change wait for it.
+ *    Only nodes that see it alive count, because they make the next change wait for it. A node with neither
+ *    granules nor a quorum has to catch up again and again, and does not count for others.
  * 4. A node that has left gets no changes, but still forwards the last requests of its clients. So no change
  *    is confirmed just after a member has gone. If that node still reads requests then, it is behind. */
 #ifndef CORRAL_RULE_NEWS_H

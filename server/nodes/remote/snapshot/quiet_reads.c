@@ -13,7 +13,7 @@
 #include "server/nodes/remote/ask/queue.h"
 #include "server/nodes/remote/gather/gather.h"
 #include "server/nodes/remote/link/link.h"
-#include "server/nodes/remote/locks/lock_share.h"
+#include "server/nodes/remote/locks/lock_watch.h"
 #include "server/nodes/remote/snapshot/snapshot_share.h"
 
 enum {

@@ -56,7 +56,7 @@ enum quiet_verdict {
     QUIET_PENDING, /* the session is woken when this changes */
     QUIET_HOLDS,
     QUIET_SPOILED,
-    QUIET_SILENT /* a node is unavailable, so there are no locks to be had either */
+    QUIET_SILENT /* like QUIET_SPOILED, because a node is unavailable */
 };
 enum quiet_verdict quiet_read_verdict(const struct quiet_read *q);
 /* Counts the attempt by its verdict, and frees it. *q may be NULL. */

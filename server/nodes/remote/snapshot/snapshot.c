@@ -116,7 +116,7 @@ static enum outcome lock(struct exec *x, const struct entry *e, struct gather *g
 {
     if (!locking_ready(x, e))
         return WAITS_OR_ANSWERED;
-    if ((s->own.lock = locking_id(x->session)).node != 0 && s->conflicts == 1)
+    if ((s->own.token = locking_token(x)) != 0 && s->conflicts == 1)
         gather_renew(x, g);
     begin_attempt(x, s);
     return GOES_ON;
@@ -161,7 +161,7 @@ static bool needs_check(const struct gather *g, const struct snapshot *s, uint32
 
 static enum outcome send_checks(struct exec *x, struct gather *g, struct snapshot *s)
 {
-    struct share_terms terms = {.is_check = true, .token = s->own.lock.token};
+    struct share_terms terms = {.is_check = true, .token = s->own.token};
     struct share_part part;
 
     share_put_terms(&part, &terms);
@@ -226,7 +226,7 @@ static enum outcome read_shares(struct exec *x, struct gather *g, struct snapsho
     s->failures = g->failures;
     if ((follow_redirects(x, g, s) && s->redirects > REDIRECTS_MAX) || (g->parts_len == 0 && needs_detour(x)))
         return GIVES_UP;
-    share_put_terms(&part, &(struct share_terms){.token = s->own.lock.token});
+    share_put_terms(&part, &(struct share_terms){.token = s->own.token});
     open = split_ask(x, g, s->redirected, &part.request);
     if (open && !split_is_possible(x, s->redirected))
         return GIVES_UP;

@@ -83,7 +83,7 @@ int64_t share_changed_ns(const struct share_keys *keys)
     const uint64_t *hashes = hashes_of(keys, &count);
     int64_t last_ns = keys->hashes.failed ? INT64_MAX : 0;
 
-    if (count > 0 && keys->lock.token != 0 && key_locks_have(keys->x->server->key_locks, keys->lock))
+    if (count > 0 && keys->token != 0 && key_locks_have(keys->x->server->key_locks, span_id(keys->token)))
         return change_times_last_of_all_ns(keys->x->server->change_times);
     for (size_t i = 0; i < count; i++) {
         int64_t ns = change_times_last_ns(keys->x->server->change_times, hashes[i]);
@@ -159,7 +159,7 @@ void share_serve(struct exec *x, const struct share_terms *terms, struct entry *
                  void (*run)(struct exec *x, struct entry *e))
 {
     struct transaction *t = x->session->transaction;
-    struct share_keys keys = {.x = x, .lock = {x->asked->node, terms->token}};
+    struct share_keys keys = {.x = x, .token = terms->token};
     size_t mark = out_mark(x->out);
     bool is_here = !locate_redirect(x, exec->command, &exec->request);
 

@@ -44,8 +44,8 @@ bool share_read_stamp(struct slice answer, struct share_stamp *stamp);
 struct share_keys {
     struct exec *x;
     struct out hashes;
-    struct lock_id lock; /* which the transaction may have for them */
-    uint32_t existing;   /* only counted for a stamp */
+    uint64_t token;    /* of the locks that the transaction may have for them */
+    uint32_t existing; /* only counted for a stamp */
 };
 /* For keys_each(). If memory is short, the keys count as changed. */
 void share_add_key(void *keys, struct slice name);

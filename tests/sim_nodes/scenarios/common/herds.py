@@ -6,6 +6,7 @@ from machine import Event, now, sleep
 from polling import TURN_ON, Poller
 
 READERS = 24
+BURST = 0.0001  # seconds between two readers, so that all come within a tenth of a quick query, and the last one does not reload
 NUMBERS = itertools.count()
 
 

@@ -120,6 +120,7 @@ static void test_a_reader_that_has_seen_the_old_value_does_not_refresh_the_new_o
     assert_false(refresh_send(x, &key, &times)); /* and this one has begun one */
 
     x->session = NULL;
+    free(session.misses);
     server_free(&server);
     assert_int_equal(rmdir(dir), 0);
 }

@@ -93,8 +93,8 @@ static void turn(void)
 
 static int port;
 
-/* Reserves a port, but accepts no connections. */
-static int bind_at(const char *ip)
+/* Binds the port, or a free one if it is 0. */
+static int bind_port(const char *ip)
 {
     struct sockaddr_in at = {.sin_family = AF_INET, .sin_port = htons((uint16_t)port)};
     socklen_t len = sizeof at;
@@ -106,6 +106,18 @@ static int bind_at(const char *ip)
     assert_int_equal(getsockname(fd, (struct sockaddr *)&at, &len), 0);
     port = ntohs(at.sin_port);
     return fd;
+}
+
+/* Accepts no connections. A test needs its port at several addresses, so it is reserved at all of them. */
+static int bind_at(const char *ip)
+{
+    static int reservation = -1;
+
+    if (port == 0) {
+        close(reservation);
+        reservation = bind_port("0.0.0.0");
+    }
+    return bind_port(ip);
 }
 
 static int listen_at(const char *ip)

@@ -40,7 +40,7 @@ static struct traffic_sink decode_words(const char *words)
     char text[256] = "\"";
 
     for (; *words != '\0'; words++)
-        strncat(text, *words == ' ' ? "\" \"" : words, *words == ' ' ? 3 : 1);
+        strcat(text, *words == ' ' ? "\" \"" : (char[]){*words, '\0'});
     return decode(strcat(text, "\""));
 }
 

@@ -36,8 +36,8 @@ static int tear_down(void **state)
 
 static enum lock_result take(uint64_t token, enum lock_kind kind, uint64_t hash, bool writes)
 {
-    struct locked_key keys[] = {{hash, false}, {hash, writes}};
-    struct lock_request request = {.id.token = token,
+    struct locked_key keys[] = {{.hash = hash, .writes = false}, {.hash = hash, .writes = writes}};
+    struct lock_request request = {.id = span_id(token),
                                    .kind = kind,
                                    .keys = keys,
                                    .keys_len = kind == LOCK_OF_SCRIPT ? 0 : 2,
@@ -45,6 +45,7 @@ static enum lock_result take(uint64_t token, enum lock_kind kind, uint64_t hash,
                                    .nodes_len = 1,
                                    .link = &woken,
                                    .waiter = token,
+                                   .max_wait = {LEASE_MS},
                                    .lease = {LEASE_MS}};
 
     return key_locks_take(locks, &request, start);
@@ -54,7 +55,7 @@ static enum lock_result take(uint64_t token, enum lock_kind kind, uint64_t hash,
 static unsigned release(uint64_t token)
 {
     woken = 0;
-    key_locks_release(locks, (struct lock_id){.token = token});
+    key_locks_release(locks, span_id(token));
     return woken;
 }
 
@@ -66,12 +67,12 @@ static void readers_share_a_key_but_overtake_no_writer(void **state)
     assert_int_equal(take(3, LOCK_OF_SPAN, KEY, true), LOCK_BUSY);
     assert_int_equal(take(4, LOCK_OF_SPAN, KEY, false), LOCK_BUSY);
     assert_int_equal(take(5, LOCK_OF_SPAN, OTHER_KEY, true), LOCK_GRANTED);
-    assert_false(key_locks_cover(locks, (struct locked_key){KEY, false}));
-    assert_true(key_locks_cover(locks, (struct locked_key){KEY, true}));
+    assert_false(key_locks_cover(locks, (struct locked_key){.hash = KEY, .writes = false}));
+    assert_true(key_locks_cover(locks, (struct locked_key){.hash = KEY, .writes = true}));
     assert_int_equal(release(1), 0);
     assert_int_equal(release(2), 1 << 3);
     assert_int_equal(take(3, LOCK_OF_SPAN, KEY, true), LOCK_GRANTED);
-    assert_true(key_locks_cover(locks, (struct locked_key){KEY, false}));
+    assert_true(key_locks_cover(locks, (struct locked_key){.hash = KEY, .writes = false}));
     assert_int_equal(release(3), 1 << 4);
 }
 
@@ -100,14 +101,17 @@ static void scripts_and_spans_take_turns(void **state)
     assert_int_equal(release(3), 1 << 4);
 }
 
-static bool has_failed(void *arg, uint64_t node)
+static struct old_span judged;
+
+static enum span_verdict judge(void *arg, const struct old_span *s)
 {
-    return node == *(const uint64_t *)arg;
+    judged = *s;
+    return *(const enum span_verdict *)arg;
 }
 
-static unsigned sweep(int64_t ms, uint64_t failed)
+static unsigned sweep(int64_t ms, enum span_verdict verdict)
 {
-    return key_locks_sweep(locks, after(start, (span){ms}), has_failed, &failed);
+    return key_locks_sweep(locks, after(start, (span){ms}), judge, &verdict);
 }
 
 static void spans_overtake_a_script_behind_a_stuck_span(void **state)
@@ -115,28 +119,64 @@ static void spans_overtake_a_script_behind_a_stuck_span(void **state)
     (void)state;
     assert_int_equal(take(1, LOCK_OF_SPAN, KEY, true), LOCK_GRANTED);
     assert_int_equal(take(2, LOCK_OF_SCRIPT, 0, false), LOCK_BUSY);
-    assert_int_equal(sweep(100, NODE + 1), 0);
+    assert_int_equal(sweep(100, SPAN_WORKS), 0);
     assert_int_equal(take(3, LOCK_OF_SPAN, OTHER_KEY, false), LOCK_BUSY);
-    assert_int_equal(sweep(200, NODE + 1), 0);
+    assert_int_equal(sweep(200, SPAN_WORKS), 0);
     assert_int_equal(take(3, LOCK_OF_SPAN, OTHER_KEY, false), LOCK_GRANTED);
     assert_int_equal(release(1), 0);
     assert_int_equal(take(4, LOCK_OF_SPAN, KEY, false), LOCK_BUSY);
     assert_int_equal(release(3), 1 << 2);
 }
 
-static void locks_end_with_their_lease_their_link_or_a_node(void **state)
+static void locks_end_only_by_the_verdict(void **state)
 {
     (void)state;
     (void)take(1, LOCK_OF_SPAN, KEY, true);
-    assert_int_equal(sweep(100, NODE + 1), 0);
-    assert_int_equal(sweep(200, NODE), 1);
-    (void)take(2, LOCK_OF_SPAN, KEY, true);
-    key_locks_lose_link(locks, &woken, after(start, (span){400}));
-    assert_int_equal(sweep(300, 0), 0);
-    assert_int_equal(sweep(400, 0), 1);
-    (void)take(3, LOCK_OF_SPAN, KEY, true);
-    assert_int_equal(sweep(LEASE_MS, 0), 1);
+    key_locks_lose_link(locks, &woken, start);
+    assert_int_equal(sweep(100, SPAN_WORKS), 0);
+    assert_false(judged.needs_news || judged.is_overdue);
+    assert_int_equal(sweep(LEASE_MS, SPAN_WORKS), 0);
+    assert_true(judged.needs_news && judged.is_overdue);
+    key_locks_renew(locks, 1, after(start, (span){2 * LEASE_MS}), false);
+    assert_int_equal(sweep(LEASE_MS + 50, SPAN_HAS_ENDED), 1);
+    assert_false(judged.needs_news || judged.is_overdue);
     assert_false(key_locks_some(locks));
+}
+
+static void a_span_without_keys_still_excludes_scripts(void **state)
+{
+    (void)state;
+    (void)take(1, LOCK_OF_SPAN, KEY, true);
+    assert_int_equal(take(2, LOCK_OF_SPAN, KEY, true), LOCK_BUSY);
+    key_locks_free_keys(locks, 1);
+    assert_int_equal(woken, 1 << 2);
+    (void)release(2);
+    assert_int_equal(take(3, LOCK_OF_SCRIPT, 0, false), LOCK_BUSY);
+    assert_int_equal(release(1), 1 << 3);
+}
+
+static void a_place_in_the_queue_ends_with_its_link(void **state)
+{
+    (void)state;
+    (void)take(1, LOCK_OF_SPAN, KEY, true);
+    assert_int_equal(take(2, LOCK_OF_SPAN, KEY, true), LOCK_BUSY);
+    key_locks_lose_link(locks, &woken, after(start, (span){100}));
+    (void)sweep(100, SPAN_WORKS);
+    assert_false(key_locks_have(locks, span_id(2)));
+}
+
+static void nothing_queues_up_behind_a_blocked_span(void **state)
+{
+    (void)state;
+    (void)take(1, LOCK_OF_SPAN, KEY, true);
+    assert_int_equal(take(2, LOCK_OF_WAITER, KEY, true), LOCK_BUSY);
+    (void)sweep(100, SPAN_WAITS_FOR_FAILED_NODE);
+    assert_true(key_locks_block(locks, (struct locked_key){.hash = KEY}));
+    assert_false(key_locks_block(locks, (struct locked_key){.hash = KEY, .own_span = 1}));
+    assert_int_equal(take(2, LOCK_OF_WAITER, KEY, true), LOCK_BLOCKED);
+    assert_false(key_locks_have(locks, span_id(2)));
+    (void)sweep(200, SPAN_WORKS);
+    assert_false(key_locks_some_blocked(locks));
 }
 
 static void only_a_node_of_the_span_may_take_its_key(void **state)
@@ -164,7 +204,10 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_waiting_request_goes_before_later_spans, set_up, tear_down),
         cmocka_unit_test_setup_teardown(scripts_and_spans_take_turns, set_up, tear_down),
         cmocka_unit_test_setup_teardown(spans_overtake_a_script_behind_a_stuck_span, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(locks_end_with_their_lease_their_link_or_a_node, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(locks_end_only_by_the_verdict, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_span_without_keys_still_excludes_scripts, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_place_in_the_queue_ends_with_its_link, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(nothing_queues_up_behind_a_blocked_span, set_up, tear_down),
         cmocka_unit_test_setup_teardown(only_a_node_of_the_span_may_take_its_key, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_closed_table_refuses_spans, set_up, tear_down),
     };

@@ -1,0 +1,118 @@
+/* locking_inside.h - what locking.c and lock_outage.c share. The rules are those of locking.h. */
+#ifndef CORRAL_LOCKING_INSIDE_H
+#define CORRAL_LOCKING_INSIDE_H
+
+#include "protocol/key_names.h"
+#include "server/nodes/control/routes.h"
+#include "server/nodes/remote/locks/lock_share.h"
+#include "server/nodes/remote/locks/locking.h"
+
+enum {
+    /* See rule 5. The coordinator may have no entry of its own while it waits in a queue, so the others must
+     * not ask it about their locks before this time. */
+    ACQUIRE_MS = KEY_LOCKS_ASK_MS * 4 / 5,
+    SLOT_BYTES = 2,
+};
+
+/* Why an attempt has to end, from the mildest reason to the worst. */
+enum setback {
+    NO_SETBACK,
+    NEEDS_OTHER_NODES,
+    IS_TOO_EARLY,
+    TOO_SLOW,
+    NODE_IS_PAUSED,
+    SLOTS_MOVE,
+    KEY_IS_BLOCKED,
+    NODE_IS_DOWN,
+    NODE_IS_SILENT,
+    NO_LOCKS, /* memory is short, or a node is of 0.4.0 */
+    NODE_REFUSES
+};
+
+/* One node of the span. */
+struct party {
+    struct locking *locking;
+    struct node_id id;
+    uint16_t member; /* or ROUTE_HERE */
+    enum { PARTY_OPEN, PARTY_ASKED, PARTY_BUSY, PARTY_GRANTED } state;
+    enum setback setback;
+    bool gets_all_keys;
+    bool may_have_entry;
+    struct call *call;
+};
+
+struct locking {
+    struct session *session;
+    enum { BEGINS_ATTEMPT, ACQUIRES, HAS_ENDED_ATTEMPTS } step;
+    bool is_pipeline, was_fresh, writes, only_here, has_borrowed_key, has_hidden_key;
+    /* Only for a single request: */
+    bool is_transaction, only_deletes;
+    bool may_miss;          /* its reply can report any key as missing */
+    bool validates_itself;  /* it is a snapshot */
+    bool can_restart;       /* see LOCK_CAN_RESTART */
+    bool unlocks_early;     /* see rule 9 */
+    bool omits_unserved;    /* like `omitted`, for keys without a holder */
+    bool is_refused;        /* see locking_refuses() */
+    uint16_t behind_detour; /* see locking_detour() */
+
+    uint64_t ends, ends_if_borrowed; /* the latter is 0 while there is no request that needs homes */
+    struct out keys;                 /* each with its slot, and then as in a LOCK */
+    struct out borrowers;            /* the marks of the nodes that have to get all keys */
+    struct out omitted;              /* the marks of the nodes that a read leaves out */
+    struct out refusal;              /* with NODE_REFUSES: the error */
+    instant began, again;
+    instant moves_since;  /* ms 0: the last attempt has met no moving slot */
+    instant outage_since; /* ms 0: no attempt has met an unavailable node */
+    unsigned slow_attempts;
+    /* The current attempt: */
+    uint64_t own_mark, token, version;
+    instant locks_since; /* when it began to collect the locks that it has */
+    instant until;       /* when its locks end */
+    enum setback setback;
+    bool has_queued;
+    unsigned queue; /* the party at which it has last waited, while it keeps its place or lock there */
+    unsigned under_way, parties_len;
+    struct party *parties; /* in the order of their ids */
+};
+
+/* Returns the home of the next key, and cuts off what a LOCK says about it. */
+static inline uint16_t cut_key(const struct routes *routes, struct slice *keys, struct slice *record)
+{
+    unsigned slot = (unsigned)number_get(keys->data, SLOT_BYTES);
+    size_t name_len = number_get(keys->data + SLOT_BYTES + SHARE_KEY_HEAD + 1, 2);
+
+    *record = (struct slice){keys->data + SLOT_BYTES, SHARE_KEY_HEAD + KEY_NAME_HEAD + name_len};
+    *keys = (struct slice){record->data + record->len, keys->len - SLOT_BYTES - record->len};
+    return routes_holder(routes, slot);
+}
+
+static inline bool has_mark(const struct out *marks, uint64_t mark)
+{
+    size_t at = 0;
+
+    while (at < marks->len && memcmp(marks->data + at, &mark, sizeof mark) != 0)
+        at += sizeof mark;
+    return at < marks->len;
+}
+
+static inline bool is_borrower(const struct locking *l, uint64_t mark)
+{
+    return has_mark(&l->borrowers, mark);
+}
+
+/* A write does not give up a path that is only slow or lossy. A pipeline loses nothing without locks. */
+static inline bool is_patient(const struct locking *l)
+{
+    return l->writes && !l->is_pipeline;
+}
+
+/* ---- lock_outage.c ---- */
+
+/* Returns false if the span goes on without locks when a node is unavailable. */
+bool lock_outage_needs_locks(const struct exec *x, const struct locking *l);
+/* Call it when an attempt has met an unavailable node or key. Returns true if there is another attempt. */
+bool lock_outage_goes_on(struct exec *x, struct locking *l);
+/* Returns true if some keys may be at nodes where they are not locked. */
+bool lock_outage_has_gaps(const struct routes *r, const struct locking *l);
+
+#endif
