@@ -269,11 +269,15 @@ static bool is_kept_here(const struct exec *x, struct slice name)
     return store_keeps(x->store, x->db, name) && keys_holder(x->worker, x->db, name) == ROUTE_HERE;
 }
 
-/* If other nodes have begun to execute the request, it is too late to refuse it. */
+/* If other nodes have begun to execute the request, it is too late to refuse it. They may have as soon as
+ * this node has granted its locks. */
 static enum verdict check_standby(struct passage *p)
 {
-    if (p->x->worker->routes.routes == NULL || stands(p) != ELSEWHERE_NOT ||
-        standby_admits(p->x, p->e->command, &p->e->request, is_kept_here))
+    if (p->x->worker->routes.routes == NULL || stands(p) != ELSEWHERE_NOT)
+        return GO_ON;
+    if (exec_has_locks(p->x))
+        return standby_delays(p->x, p->e->command, &p->e->request, is_kept_here) ? DONE : GO_ON;
+    if (standby_admits(p->x, p->e->command, &p->e->request, is_kept_here))
         return GO_ON;
     if (p->x->session->parked == PARK_NOT)
         refused(p);
