@@ -288,19 +288,21 @@ start_cluster()
         start_member "$i" --cluster-opens "$opens" "$@" || return 1
     done
     use 0
-    eventually together "$n" && return
-    # The logs do not say what a new cluster waits for. tests/run prints only the first lines, so these are a summary.
-    (set -x; ! together "$n") 2>&1 | tail -n 4 | cut -c 1-200 >&2 # shows the condition that fails
-    for ((i = 0; i < n; i++)); do
-        answer_from "${PORTS[i]}" INFO cluster || true
+    eventually together "$n"
+}
+
+# Prints a line for each node that can answer, because the logs do not say what a cluster waits for.
+show_members()
+{
+    local i
+
+    for i in "${!PIDS[@]}"; do
+        if gone "${PIDS[i]}" || is_stopped "${PIDS[i]}" || ! answer_from "${PORTS[i]}" INFO cluster; then
+            continue
+        fi
         echo "node $i:" $(grep -E '^cluster_(state|epoch|members_alive|granules_[a-z]+):' <<<"${SAID//$'\r'/}") \
-            "nodes:$(nodes_at "$i" | sort | cksum)" >&2
+            "nodes:$(nodes_at "$i" | sort | cksum)"
     done
-    for ((i = 0; i < n; i++)); do
-        if answer_from "${PORTS[i]}" INFO cluster; then echo "$SAID" >&2; fi
-        if answer_from "${PORTS[i]}" CLUSTER NODES; then echo "$SAID" >&2; fi
-    done
-    return 1
 }
 
 use()
@@ -420,6 +422,7 @@ stop_all()
     local pid log
 
     if [ -z "${BATS_TEST_COMPLETED:-}" ]; then
+        show_members >&2
         for log in "${LOGS[@]:-${LOG:-}}"; do
             [ ! -e "$log" ] || sed "s/^/log ${log##*/}: /" "$log" >&2
         done
