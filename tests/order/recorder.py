@@ -31,6 +31,12 @@ class Planned(NamedTuple):
     def writes(self) -> list[Access]:
         return [access for command in self.commands for access in command.writes()]
 
+    def is_script_in_transaction(self) -> bool:
+        return self.form in SCRIPTS and len(self.words) > 1
+
+    def describe(self, is_pipelined: bool) -> str:
+        return self.form + " in a transaction" * self.is_script_in_transaction() + " in a pipeline" * is_pipelined
+
 
 class Recorder:
     """`connect` is told whether the connection is for memcached's protocol. It is called again after a connection has ended."""
@@ -97,7 +103,7 @@ class Recorder:
 
     def send(self, batch: list[Planned]) -> bool:
         """Returns true if the last request is done."""
-        connection, suffix, answered = self.connection(), " in a pipeline" * (len(batch) > 1), 0
+        connection, piped, answered = self.connection(), len(batch) > 1, 0
         data = encode_all(words for planned in batch for words in planned.words)
         begin = self.now()
         try:
@@ -106,11 +112,11 @@ class Recorder:
                 reply = [self.decoder.read(connection.file) for _ in planned.words][-1]
                 end = self.now()
                 outcome, accesses, error = interpret(planned, reply)
-                self.note(Request(connection.name, begin, end, tuple(accesses), planned.form + suffix, outcome), error)
+                self.note(Request(connection.name, begin, end, tuple(accesses), planned.describe(piped), outcome), error)
                 answered += 1
         except OSError:
             self.close()
-            self.history += [Request(connection.name, begin, self.now(), tuple(planned.writes()), planned.form + suffix,
+            self.history += [Request(connection.name, begin, self.now(), tuple(planned.writes()), planned.describe(piped),
                                      Outcome.UNKNOWN) for planned in batch[answered:]]
         return self.history[-1].outcome is Outcome.DONE
 
@@ -158,7 +164,7 @@ def first_error(reply: Any) -> ReplyError | None:
 
 def interpret(planned: Planned, reply: Any) -> tuple[Outcome, list[Access], str | None]:
     """Also returns the text of an error."""
-    if planned.form in SCRIPTS and len(planned.words) > 1 and isinstance(reply, list):
+    if planned.is_script_in_transaction() and isinstance(reply, list):
         [reply] = reply
     if error := first_error(reply):
         is_refused = error is reply and any(words in str(error) for words in REFUSALS)

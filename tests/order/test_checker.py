@@ -96,9 +96,12 @@ class Planted(unittest.TestCase):
             return len(check(relaxed([history[0], history[1]._replace(form=form), history[2]], [fault]), [fault]))
 
         half, lost = "a 2 3 x=2 y=2 unknown", "a 2 3 y=2"
-        self.assertEqual([count("undeclared", (3, 4), half), count("noreply", (3, 4), lost)], [0, 0])
-        self.assertEqual([count("undeclared", (4, 5), half), count("noreply", (4, 5), lost)], [1, 1])
-        self.assertEqual([count(form, (3, 4), half) for form in ("script", "watch", "multi", "multi-key")], [1, 1, 0, 0])
+        queued = "undeclared in a transaction"
+        self.assertEqual([count(queued, (3, 4), half), count("noreply", (3, 4), lost)], [0, 0])
+        self.assertEqual([count(queued, (4, 5), half), count("noreply", (4, 5), lost)], [1, 1])
+        self.assertEqual([count(form, (3, 4), half) for form in ("script", "undeclared", "watch")], [1, 1, 1])
+        self.assertEqual([count(form, (3, 4), half) for form in ("multi", "multi-key")], [0, 0])
+        self.assertEqual(count("undeclared", (3, 4), "a 2 3 x=2 y= unknown"), 0)
         self.assertEqual([count(form, (4, 5), half) for form in ("multi", "multi-key")], [1, 1])
         self.assertEqual(count("undeclared", (3, 4), "a 2 3 x=2 y=2"), 1)
 
