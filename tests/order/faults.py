@@ -1,7 +1,7 @@
 """faults.py - what a fault may change in a history. It uses no sockets or clocks.
 
 1. A key that was in use during a fault may be lost, and requests may get errors meanwhile.
-2. A script with undeclared keys that has failed may keep some of its deletes. In a transaction, it may keep any write.
+2. A script in a transaction that has failed may have stopped halfway, if it has undeclared keys.
 3. A write with `noreply` may have failed, because its error is not sent.
 4. A request for several nodes that has failed may have been applied to only some of its keys.
 5. So may one that only deletes, because it spares the keys that were created while it waited.
@@ -20,13 +20,6 @@ def by_key(request: Request) -> Iterator[Request]:
                                accesses=tuple(access for access in request.accesses if access.key == key))
 
 
-def stopped_halfway(script: Request) -> Iterator[Request]:
-    undone = () if "in a transaction" in script.form else tuple(write for write in script.accesses if write.value is not None)
-    yield from (script._replace(accesses=(write,)) for write in script.accesses if write not in undone)
-    if undone:
-        yield script._replace(accesses=undone)
-
-
 def only_deletes(request: Request) -> bool:
     return {access.value for access in request.accesses if access.writes} == {None}
 
@@ -36,8 +29,8 @@ def relaxed(history: Iterable[Request], faults: Periods, may_tear: bool = True) 
     for request in history:
         if not overlaps(faults, request.begin, request.end):
             yield request
-        elif request.form.startswith("undeclared") and request.outcome is Outcome.UNKNOWN:
-            yield from stopped_halfway(request)
+        elif request.form.startswith("undeclared in a transaction") and request.outcome is Outcome.UNKNOWN:
+            yield from (request._replace(accesses=(write,)) for write in request.accesses)
         elif request.form == "noreply" and any(access.writes for access in request.accesses):
             yield from by_key(request._replace(outcome=Outcome.UNKNOWN))
         elif request.form.startswith("multi") and (only_deletes(request) or may_tear and request.outcome is Outcome.UNKNOWN):

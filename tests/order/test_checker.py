@@ -101,7 +101,6 @@ class Planted(unittest.TestCase):
         self.assertEqual([count(queued, (4, 5), half), count("noreply", (4, 5), lost)], [1, 1])
         self.assertEqual([count(form, (3, 4), half) for form in ("script", "undeclared", "watch")], [1, 1, 1])
         self.assertEqual([count(form, (3, 4), half) for form in ("multi", "multi-key")], [0, 0])
-        self.assertEqual(count("undeclared", (3, 4), "a 2 3 x=2 y= unknown"), 0)
         self.assertEqual([count(form, (4, 5), half) for form in ("multi", "multi-key")], [1, 1])
         self.assertEqual(count("undeclared", (3, 4), "a 2 3 x=2 y=2"), 1)
 
