@@ -11,6 +11,7 @@
 #include "server/nodes/remote/gather/everywhere_now.h"
 #include "server/nodes/remote/hints/hints.h"
 #include "server/push/held_messages.h"
+#include "server/store/eviction/moved.h"
 
 enum {
     FREE_BYTES = 32 * 1024, /* copying them takes about as long as the shortest script */
@@ -179,7 +180,7 @@ static void save_key(void *arg, struct slice name)
     struct key key = store_key_in(x->store, x->db, name);
     struct store_edit edit;
     struct saved *saved = find_saved(s->undo->newest, &key);
-    bool is_invalidated = s->deletes && hints_cover(x->server, x->db, name);
+    bool is_invalidated = s->deletes && !store_may_be_unevictable(x->store, x->db, name);
 
     if (saved != NULL)
         saved->is_invalidated |= is_invalidated;

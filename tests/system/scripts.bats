@@ -95,6 +95,7 @@ begin_script()
 @test "if a script cannot be interrupted, it ends at busy-reply-threshold" {
     start_node --threads 2 --busy-reply-threshold 100 --self-check yes
     for script in "while true do pcall(function() while true do end end) end" \
+        "pcall(function() while true do end end) return 'OK'" \
         "coroutine.wrap(function() while true do end end)()" \
         "table.sort({1,2,3}, function() while true do end end)" \
         "return setmetatable({}, {__index=function() while true do end end}).x" \
@@ -105,7 +106,7 @@ begin_script()
     done
     [[ $(printf 'MULTI\nEVAL "while true do end" 0\nEXEC\n' | cli) == *"ERR the script took longer"* ]]
     is PONG cli PING
-    is 8 info scripts_stopped
+    is 9 info scripts_stopped
 }
 
 @test "if a script that cannot be interrupted has written, it gets much more time" {

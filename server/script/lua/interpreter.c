@@ -3,8 +3,8 @@
  *
  * A script runs as a coroutine, so it can pause between two instructions and give the worker back. This is
  * impossible in some places: within pcall(), in a coroutine of the script, in the comparison function of a
- * sort, and within EXEC. There, the script is ended after busy-reply-threshold, because the worker could
- * neither return BUSY to other clients nor receive SCRIPT KILL. */
+ * sort, and within EXEC. There, a script that runs for too long is ended, because the worker could neither
+ * return BUSY to other clients nor receive SCRIPT KILL. */
 #include "server/script/lua/inside.h"
 
 #include <stdio.h>
@@ -659,11 +659,14 @@ static void reply_end(struct interpreter *i, struct exec *x, int status)
 {
     lua_State *lua = i->thread;
 
-    if (status == 0) {
+    if (status == 0 && i->run.ends == NULL) {
         reply_result(i, x);
         return;
     }
-    if (status == LUA_YIELD) {
+    if (status == 0) { /* it has caught the error, and returned before the hook could raise it again */
+        lua_settop(lua, 0);
+        calls_push_error(lua, i->run.ends);
+    } else if (status == LUA_YIELD) {
         lua_settop(lua, 0);
         lua_pushliteral(lua, "attempt to yield across metamethod/C-call boundary");
         /* the script stopped in a metamethod or an iterator. may_let_go() cannot see these, but lua_yield()
