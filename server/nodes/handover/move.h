@@ -151,6 +151,9 @@ uint64_t move_room(struct server *server, enum move_priority priority);
  * move_lacks_room() then returns true for a moment. */
 void move_note_no_room(struct worker *w, uint64_t hash, bool for_request);
 bool move_lacks_room(const struct worker *w, uint64_t hash);
+/* Returns false if the room has only just run out. The buffers of earlier moves may take it, or still count
+ * until the heap is measured again. */
+bool move_stays_full(const struct exec *x);
 /* Replies to a request that needs such a key. */
 void move_refuse(struct exec *x, const struct request *rq);
 

@@ -33,7 +33,7 @@ struct moves {
         _Atomic int64_t until_ms;
     } refusals[REFUSALS];
     _Atomic int64_t next_warning_ms;
-    _Atomic int64_t refuses_until_ms; /* see move_has_refused() */
+    _Atomic int64_t no_room_since_ms, no_room_ms; /* the first and last refusal of the latest series */
     /* as the donor */
     struct reply_cache *reply_cache;
     _Atomic int64_t refused_until_ms; /* see move_was_refused() */

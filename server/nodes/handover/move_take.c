@@ -35,6 +35,7 @@ enum {
     SLOW_MS = 1000,
     KEEP_DROPS_MS = 5000,   /* how long the store remembers drops of groups after an answer was last missed */
     REFUSAL_MS = 100,       /* see move_lacks_room() */
+    BRIEF_MS = 250,         /* see move_stays_full() */
     WARNING_MS = 10 * 1000, /* between two warnings that there is no room */
 };
 
@@ -150,7 +151,8 @@ void move_note_no_room(struct worker *w, uint64_t hash, bool for_request)
 
     counter_add(&w->counters, handover_no_room, 1);
     hooks.on_no_room(w->server);
-    atomic_store(&ms->refuses_until_ms, w->steady.ms + REFUSED_MS);
+    if (w->steady.ms - atomic_exchange(&ms->no_room_ms, w->steady.ms) >= BRIEF_MS)
+        atomic_store(&ms->no_room_since_ms, w->steady.ms);
     if (for_request) {
         atomic_store(&ms->refusals[hash % REFUSALS].hash, hash);
         atomic_store(&ms->refusals[hash % REFUSALS].until_ms, w->steady.ms + REFUSAL_MS);
@@ -164,7 +166,18 @@ void move_note_no_room(struct worker *w, uint64_t hash, bool for_request)
 
 bool move_has_refused(struct server *server)
 {
-    return clock_steady().ms < atomic_load(&moves_of(server)->refuses_until_ms);
+    int64_t last_ms = atomic_load(&moves_of(server)->no_room_ms);
+
+    return last_ms != 0 && clock_steady().ms < last_ms + REFUSED_MS;
+}
+
+/* On a slow link, the refusals are too far apart for a series. */
+bool move_stays_full(const struct exec *x)
+{
+    const struct moves *ms = moves_of(x->server);
+
+    return atomic_load(&ms->no_room_ms) - atomic_load(&ms->no_room_since_ms) >= BRIEF_MS ||
+           (x->session->outcome != PARK_FRESH && since(x->steady, x->session->parked_first).ms >= SLOW_MS);
 }
 
 bool move_lacks_room(const struct worker *w, uint64_t hash)

@@ -499,7 +499,7 @@ bool joint_ready(struct exec *x, const struct command *c, const struct request *
     s = joint_look_for_all(x, c, rq, NULL);
     if (s.all)
         counter_add(x->counters, joint_requests, 1);
-    else if (s.lacks_room)
+    else if (s.lacks_room && move_stays_full(x))
         move_refuse(x, rq);
     else
         joint_wait(x, c, rq);
