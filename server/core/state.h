@@ -364,6 +364,7 @@ struct worker_inbox {
     /* When the first writer at another node may stop waiting for an invalidation that this worker has not
      * confirmed, or has yet to get; and when the first redirect lease of its links ends. 0: never */
     _Atomic int64_t awaited_until_ms, listens_until_ms;
+    _Atomic int64_t relays_until_ms; /* the latter, but only of the links with RELAYED */
 };
 
 struct worker {

@@ -582,7 +582,8 @@ static bool may_have_stale_copies(const struct worker *w, const struct push *pus
     if (!routes_of_several(w->routes.routes) || push->session->redirects ||
         !(push->gets_redirected || t->bcast || t->has_read))
         return false;
-    return !tracking_leases_last(w->server) || (push->is_listener && !redirect_leases_last(w->server)) ||
+    return !tracking_leases_last(w->server) || !relayed_leases_last(w->server) ||
+           (push->is_listener && !redirect_leases_last(w->server)) ||
            ((t->bcast || push->gets_redirected) && !tracking_wide_is_confirmed(w->server->tracking));
 }
 

@@ -63,6 +63,7 @@ struct push {
     /* For a link: its node sends CONFIRM, and how many INVALID frames it was sent. */
     bool confirms;
     uint64_t invalid_frames;
+    bool knows_relay;   /* it was sent RELAYED */
     UT_hash_handle hh;  /* in its worker's `pushes` */
     struct push *after; /* the next one in its worker's `left` */
 };

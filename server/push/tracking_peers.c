@@ -82,6 +82,20 @@ static struct tracking_peer *renew_lease(struct worker *w, uint64_t id)
     return NULL;
 }
 
+/* An answer may be half written in the worker's buffer. */
+void nodes_note_relayed(struct push *push)
+{
+    struct conn *link = conn_of(push->session);
+    uint8_t frame[PEER_HEADER];
+
+    push->tracking.passed_on = true;
+    if (!push->confirms || push->knows_relay || conn_push_buffer(link) == NULL)
+        return;
+    push->knows_relay = true;
+    peer_put_header(frame, &(struct peer_header){.kind = PEER_RELAYED}, 0);
+    out_append(&link->pending, frame, sizeof frame);
+}
+
 void nodes_confirm(struct worker *w, struct session *link, uint64_t frames)
 {
     struct push *push = push_enroll(w, link);
@@ -92,6 +106,8 @@ void nodes_confirm(struct worker *w, struct session *link, uint64_t frames)
         return;
     }
     push->confirms = true;
+    if (push->tracking.passed_on)
+        nodes_note_relayed(push);
     receipts_release(&p->held, frames);
 }
 
@@ -187,6 +203,17 @@ bool tracking_leases_last(const struct server *server)
     }
     /* After a freeze, other nodes may have taken over the keys of this one. */
     return !serving_is_over(&server->serving, serving_term(&server->serving));
+}
+
+bool relayed_leases_last(const struct server *server)
+{
+    for (unsigned i = 0; i < server->workers_len; i++) {
+        int64_t until_ms = server->workers[i]->inbox.relays_until_ms;
+
+        if (until_ms != 0 && until_ms <= clock_steady().ms)
+            return false;
+    }
+    return true;
 }
 
 /* ---- invalidations ---- */

@@ -12,6 +12,7 @@
  *             reply: 4 the time in ms for which this node reports all changes without being asked again
  *             4 the redirect lease in ms, if the other node sends CONFIRM
  *   CONFIRM   no body. Its epoch says how many INVALID frames of this link have reached the clients
+ *   RELAYED   no body, and no answer. It is sent once on a link
  *   DELIVERED no body. The empty answer leaves when all receipts that were open are confirmed
  *
  * A writer's reply waits for the CONFIRM, but only while the other node has a *tracking lease*. That lasts
@@ -23,7 +24,10 @@
  * stream. So listeners also need a *redirect lease* from each node. It ends before any writer stops waiting
  * for an invalidation that this node may have to pass on: with the node's own tracking leases, with the one
  * under which an unconfirmed invalidation came or a link was lost, and when the stream would be given up.
- * tests/system/forms/redirect_model.py searches these rules. */
+ * tests/system/forms/redirect_model.py searches these rules.
+ *
+ * An invalidation also takes two hops if this node has relayed the read, or has borrowed the key. So after
+ * RELAYED, all clients of the other node need its redirect lease. */
 #ifndef CORRAL_TRACKING_PEERS_H
 #define CORRAL_TRACKING_PEERS_H
 
@@ -41,6 +45,8 @@ enum invalid_what { INVALID_READ, INVALID_PREFIXED, INVALID_ALL };
 bool nodes_listen(struct exec *x);
 /* Sends a message with invalidations to a node. If `worker_msg` is NULL, all keys are invalid. */
 void nodes_tell(struct push *push, const struct worker_msg *worker_msg);
+/* The node of this link has read a key that belongs to a third one. */
+void nodes_note_relayed(struct push *push);
 /* Handles a CONFIRM. */
 void nodes_confirm(struct worker *worker, struct session *link, uint64_t frames);
 /* A message finds no session with this id. If that was a link, its node may not know yet that it has ended,
@@ -54,6 +60,8 @@ void nodes_close_receipt(struct worker *worker, uint64_t number);
 void nodes_forget_all(struct worker *worker);
 /* Returns true if no other node can have acknowledged a write without this node's CONFIRM. */
 bool tracking_leases_last(const struct server *server);
+/* The same for the third nodes of RELAYED. */
+bool relayed_leases_last(const struct server *server);
 /* Returns true if no node can have acknowledged a write before its redirected invalidation has come here. */
 bool redirect_leases_last(const struct server *server);
 

@@ -170,7 +170,7 @@ void tracked_after(struct exec *x, const struct command *c, const struct request
     if (s->parked != PARK_NOT && r->reads && !r->noted && (s->queue != NULL || s->gather != NULL))
         note_keys(x, c, rq, r);
     if (x->asked != NULL && (r->noted || joint_keys_sizes(x->server->joint_keys).guests > 0))
-        x->asked->link->push->tracking.passed_on = true;
+        nodes_note_relayed(x->asked->link->push);
     if (s->parked != PARK_NOT) {
         r->paused |= scripts_is_busy_for(x->server, s);
         return;
@@ -272,17 +272,20 @@ static instant awaited_until(const struct link *l)
 /* Tells all workers when the first leases of these links end. */
 static void show_ends(struct links *links)
 {
-    instant tracks = {0}, listens = {0}, awaited = links->tracked.lost_until;
+    instant tracks = {0}, listens = {0}, relays = {0}, awaited = links->tracked.lost_until;
 
     for (const struct link *l = links->by_node; l != NULL; l = l->hh.next) {
         if (!has_lease(l))
             continue;
         tracks = earlier(tracks, l->lease_until);
         listens = earlier(listens, (instant){MAX(l->listens_until.ms, 1)});
+        if (l->relays)
+            relays = earlier(relays, (instant){MAX(l->listens_until.ms, 1)});
         awaited = earlier(awaited, awaited_until(l));
     }
     links->worker->inbox.tracks_until_ms = tracks.ms;
     links->worker->inbox.listens_until_ms = listens.ms;
+    links->worker->inbox.relays_until_ms = relays.ms;
     links->worker->inbox.awaited_until_ms = awaited.ms;
 }
 
@@ -349,6 +352,13 @@ void tracked_down(struct link *l)
     tracked_lost(l);
     receipts_release(&l->unconfirmed, UINT64_MAX);
     l->invalid_frames = 0;
+    l->relays = false;
+}
+
+void tracked_is_relayed(struct link *l)
+{
+    l->relays = true;
+    show_ends(l->links);
 }
 
 /* ---- keys that have come ahead of their invalidations ---- */

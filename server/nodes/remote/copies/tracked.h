@@ -55,6 +55,8 @@ void tracked_begin(struct link *link);
 void tracked_rely_on(struct worker *worker, uint16_t home);
 /* Handles an INVALID frame that has arrived on this link. Returns false if it is malformed. */
 bool tracked_heard(struct link *link, struct slice body);
+/* Handles a RELAYED frame. */
+void tracked_is_relayed(struct link *link);
 /* No more invalidations will arrive on this link. */
 void tracked_lost(struct link *link);
 /* The connection of this link has been made, or has ended. */

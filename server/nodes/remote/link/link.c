@@ -204,6 +204,10 @@ static bool take_frame(struct link *l, const struct peer_header *h, struct slice
         calls_parked(l, h);
         return true;
     }
+    if (h->kind == PEER_RELAYED) {
+        tracked_is_relayed(l);
+        return true;
+    }
     if (h->kind == PEER_INVALID && tracked_heard(l, body))
         return true;
     link_fail(l, handshake_fault_text(HANDSHAKE_NO_FRAME));

@@ -171,6 +171,7 @@ struct link {
     instant unheard_until;   /* while the prefixes are not confirmed: when all keys become invalid again */
     instant lease_until;     /* the end of its tracking lease; push/tracking_peers.h */
     instant listens_until;   /* the end of its redirect lease */
+    bool relays;             /* it has sent RELAYED */
     uint64_t invalid_frames; /* how many have arrived over this connection */
     struct held_receipt *unconfirmed; /* those that are still on their way to the clients */
 };
