@@ -141,7 +141,10 @@ enum peer_marks {
 
 /* Which locks a request has; server/nodes/remote/locks/locking.h. A guard takes the place of this. */
 enum peer_lock : uint64_t {
-    PEER_LOCK_TOKEN = (UINT64_C(1) << 53) - 1, /* mask */
+    PEER_LOCK_TOKEN = (UINT64_C(1) << 51) - 1, /* mask */
+    /* See locks/recovery.h for these two. With the first, the request has no locks. */
+    PEER_LOCK_GIVEN_UP = UINT64_C(1) << 51,
+    PEER_LOCK_COMMITS = UINT64_C(1) << 52,
     PEER_LOCK_ENDS = UINT64_C(1) << 53, /* this is the node's whole share, so it frees the keys afterwards */
     /* Mask: what happens if the locks have ended when the frame arrives. 0: it is executed without them. */
     PEER_LOCK_TERMS = UINT64_C(3) << 54,

@@ -87,8 +87,10 @@ static void end_calls(struct worker *w, struct session *s, enum ending ending)
 
 static void end_locks(struct worker *w, struct session *s, enum ending ending)
 {
-    (void)ending;
-    locking_end(w, s);
+    if (ending == ENDS_CLOSED)
+        locking_abandon(w, s);
+    else
+        locking_end(w, s);
 }
 
 static void end_lock_turn(struct worker *w, struct session *s, enum ending ending)

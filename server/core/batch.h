@@ -22,10 +22,11 @@ struct asked {
     struct session *link;      /* the connection from which the request came */
     uint64_t node;             /* a number that identifies the other node */
     struct delete_guard guard; /* only with PEER_GUARDED */
-    uint64_t lock;             /* with header.has_locks: enum peer_lock, or 0 if a guard hides it */
-    bool has_all_locks;        /* ... and these cover its keys, so it need not look at other locks */
+    uint64_t lock;             /* enum peer_lock, or 0. A guard hides it */
+    bool has_all_locks;        /* its locks cover its keys, so it need not look at other locks */
     bool lacks_lock;           /* it must be refused; see enum peer_lock */
     bool frees_keys;           /* see PEER_LOCK_ENDS */
+    bool is_running;           /* see LOOK_RUNS */
     bool is_blocked;           /* with PEER_NOT_MINE: see PEER_BLOCKED */
     unsigned parts;            /* number of requests in its frame; 0 if it is not the first of them */
     bool has_waited;           /* the other node knows that the request waits, and allows it more time */

@@ -256,6 +256,8 @@ struct session {
     size_t asks_bytes;   /* the memory of all its questions to other nodes, with their replies */
     struct wait_budget budget;
     struct locking *locking; /* with HOLDS_LOCKS */
+    /* The last span that has returned its locks early, and where it ends; nodes/remote/locks/recovery.h */
+    uint64_t given_up_token, given_up_until;
     uint64_t unlocked_until; /* its pipeline does not try to lock the requests before this position again */
     bool has_locks;          /* the span has got its locks, and has not returned them */
     bool has_all_locks;      /* ... including those for this node's keys, and the routes have not changed */

@@ -235,6 +235,8 @@ static bool run_here(struct round *r, struct entry *e, const struct kind *kind)
     if (end_own(r, e, ROUTE_HERE, at, pins, stages_run_at_once(x, e, r->modes)) == NULL)
         return false;
     r->steps[r->steps_at].is_open_write = false;
+    if (r->reach == REACHES_SPAN)
+        locking_note_ran_ahead(x->session, e);
     return true;
 }
 

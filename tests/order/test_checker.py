@@ -91,16 +91,17 @@ class Planted(unittest.TestCase):
         self.assertEqual(len(check(parse("a 0 1 x=1", "a 2 3 x=", "b 4 5 x?1"), [(0, 9)])), 1)
 
     def test_faults_excuse_only_halves_of_split_requests_and_lost_noreply(self) -> None:
-        def count(form: str, fault: tuple[int, int], write: str) -> int:
+        def count(form: str, fault: tuple[int, int], write: str, tears: tuple[tuple[int, int], ...] = ()) -> int:
             history = parse("a 0 1 x=1 y=1", write, "b 4 5 x?2 y?1" if "x" in write else "b 4 5 y?1")
-            return len(check(relaxed([history[0], history[1]._replace(form=form), history[2]], [fault]), [fault]))
+            return len(check(relaxed([history[0], history[1]._replace(form=form), history[2]], [fault], tears), [fault]))
 
         half, lost = "a 2 3 x=2 y=2 unknown", "a 2 3 y=2"
         queued = "undeclared in a transaction"
         self.assertEqual([count(queued, (3, 4), half), count("noreply", (3, 4), lost)], [0, 0])
         self.assertEqual([count(queued, (4, 5), half), count("noreply", (4, 5), lost)], [1, 1])
         self.assertEqual([count(form, (3, 4), half) for form in ("script", "undeclared", "watch")], [1, 1, 1])
-        self.assertEqual([count(form, (3, 4), half) for form in ("multi", "multi-key")], [0, 0])
+        self.assertEqual([count(form, (3, 4), half) for form in ("multi", "multi-key")], [1, 1])
+        self.assertEqual([count(form, (3, 4), half, ((3, 4),)) for form in ("multi", "multi-key")], [0, 0])
         self.assertEqual([count(form, (4, 5), half) for form in ("multi", "multi-key")], [1, 1])
         self.assertEqual(count("undeclared", (3, 4), "a 2 3 x=2 y=2"), 1)
 

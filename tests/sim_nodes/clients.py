@@ -28,6 +28,7 @@ from rules import Rules
 from scans import Scans
 from sentinels import Sentinels
 from sessions import Sessions
+from spans import Spans
 from tracking import Tracking
 from snapshots import Snapshots
 from values import Values
@@ -38,7 +39,7 @@ from writes import Writes
 WORKLOADS = {workload.NAME: workload for workload in (
     Values, Counters, Jobs, Tracking, Scans, Wholes, Fates, Resting, Herds, Watches, KeyScans, Rules, Errands,
     Groups, Giants, Quitters, News, Copies, Durables, Sessions, Locks, Protection, Bystanders, Writes, LastCopies, Sentinels,
-    Pushes, Impatient, Snapshots, Deleters, Pipelines, Admins, Crowds, Accounts, Orders)}
+    Pushes, Impatient, Snapshots, Deleters, Pipelines, Admins, Crowds, Accounts, Orders, Spans)}
 # Only for the seeds about kept keys, or with an option or a step of their own
 SPECIAL = ["durables", "sessions", "locks", "protection", "bystanders", "writes", "last_copies", "sentinels",
-           "impatient", "snapshots", "deleters", "pipelines", "admins", "crowds", "accounts", "orders"]
+           "impatient", "snapshots", "deleters", "pipelines", "admins", "crowds", "accounts", "orders", "spans"]

@@ -44,11 +44,11 @@ class Orders(Workload):
     joint node would soon have the old ones."""
     NAME = "orders"
 
-    def __init__(self, *scene, forms=(), pause=PAUSE, keys=KEYS, may_tear=True):
+    def __init__(self, *scene, forms=(), pause=PAUSE, keys=KEYS):
         super().__init__(*scene)
         self.plan, self.rng = self.weather.plan, random.Random("orders %d" % self.seed)
         self.forms = forms or (FORMS if self.rng.random() < 0.5 else self.rng.sample(FORMS, 3))
-        self.pause, self.keys, self.may_tear = pause, keys, may_tear
+        self.pause, self.keys = pause, keys
         self.prefix, self.numbers = self.rng.choice(["order:kept:", "order:"]), itertools.count()
         self.recorders = [Recorder(Maker(random.Random(self.rng.random()), itertools.count(n, CLIENTS), 0), self.connect, now)
                           for n in range(CLIENTS)]
@@ -79,6 +79,14 @@ class Orders(Workload):
             recorder.step(self.forms, keys, DEPTH)
         busy.remove(recorder)
 
+    def tears(self):
+        """Scenarios have one fault at a time. A replica or a save-file lets keys outlive their node."""
+        faults = self.weather.faulty if self.plan.steps else []
+        if "standby" in self.plan.options or self.plan.save_files:
+            return faults
+        both = [(max(one[0], other[0]), min(one[1], other[1])) for one, other in itertools.combinations(faults, 2)]
+        return [(begin, end) for begin, end in both if begin <= end]
+
     def violations(self, _):
         weather, always = self.weather, [(0, math.inf)]
         losses = always if self.plan.may_evict(self.prefix) else weather.faulty
@@ -89,7 +97,7 @@ class Orders(Workload):
             history += refused_sets(history)
             history = [one for request in history for one in relaxed([request], always if request.form == "noreply" else [])]
             errors = [(request, text) for request, text in errors if "memory" not in text.lower()]
-        anomalies = check(relaxed(history, weather.faulty, self.may_tear), losses)
+        anomalies = check(relaxed(history, weather.faulty, self.tears()), losses)
         return ([Violation(str(anomaly), anomaly.kind, []) for anomaly in anomalies] +
                 [Violation("%s: %s" % error, "an error without a fault", []) for error in needless(errors, weather.faulty)])
 

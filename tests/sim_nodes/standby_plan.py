@@ -10,6 +10,7 @@ import locks
 import orders
 import sentinels
 import snapshots
+import spans
 import sessions
 import shares
 import steps
@@ -38,6 +39,7 @@ def plan_of(seed):
     shares.switch_on(plan, may_add_step=type(plan) in (Plan, StandbyPlan))
     accounts.switch_on(plan)
     orders.switch_on(plan)
+    spans.switch_on(plan, may_add_step=type(plan) is Plan)
     return plan
 
 

@@ -71,6 +71,7 @@ class Weather:
         self.bystanders = []               # the clients that voter_steps.py tells about its faults
         self.last_copies = []              # the same for loss_steps.py
         self.deleters = []                 # the clients of the step `failed_deletes`
+        self.spans = []                    # the same for `broken_spans`
         self.admins = []                   # the same for `pause_cluster`
         self.threads, self.frozen = [], {}
         self.random, self.length = None, 0  # of the current step

@@ -16,6 +16,10 @@ setup() { load helper; }
     python3 -B "$BATS_TEST_DIRNAME/forms/locks_model.py"
 }
 
+@test "the model of the recovery of locked writes holds, and finds planted mistakes" {
+    python3 -B "$BATS_TEST_DIRNAME/forms/recovery_model.py"
+}
+
 @test "the model of reads without locks holds, and finds planted mistakes" {
     python3 -B "$BATS_TEST_DIRNAME/forms/quiet_reads_model.py"
 }

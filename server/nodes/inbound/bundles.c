@@ -3,6 +3,7 @@
 #include "server/nodes/inbound/inbound_inside.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/gather/several_nodes.h"
+#include "server/nodes/remote/locks/lock_share.h"
 #include "server/request/stages.h"
 
 /* Executes a request. Returns false if it must be left out, because it may have to wait, or because
@@ -38,6 +39,7 @@ void inbound_run_bundle(struct worker *w, struct inbound *inbound, unsigned firs
     struct asked *asked = &w->batch->asked[first];
     size_t mark = out_mark(out), pinned = out->pinned_bytes;
     unsigned modes = stages_modes(x, atomic_load_explicit(&w->server->modes, memory_order_relaxed));
+    struct out digests = {0};
 
     inbound_begin_answer(out);
     asked->link = &inbound->link->session;
@@ -55,6 +57,8 @@ void inbound_run_bundle(struct worker *w, struct inbound *inbound, unsigned firs
         if (!run(w, inbound, i, modes)) {
             *status = PEER_ALONE;
             round_order_leave_out(&inbound->round_order, x, &w->batch->entries[i]);
+        } else if (asked->is_running) {
+            lock_share_note(asked, w->batch->entries[i].command, &w->batch->entries[i].request, &digests);
         }
         len = out->len - at - PEER_RESULT_HEAD + out->pinned_bytes - before;
         inbound->round_order.bytes += len;
@@ -69,6 +73,7 @@ void inbound_run_bundle(struct worker *w, struct inbound *inbound, unsigned firs
         if (!out->failed)
             peer_put_result(out->data + at, *status, len);
     }
+    lock_share_leave(w, asked, &digests);
     x->asked = NULL;
     asked->status = PEER_OK;
     inbound_end_answer(w, out, mark, pinned, asked);

@@ -7,6 +7,7 @@
 #include "server/core/transaction.h"
 #include "server/nodes/inbound/peer_commands.h"
 #include "server/nodes/remote/gather/expected.h"
+#include "server/nodes/remote/locks/lock_share.h"
 #include "server/nodes/remote/snapshot/snapshot_share.h"
 #include "server/nodes/remote/transaction_frame.h"
 #include "server/request/batch_run.h"
@@ -90,6 +91,7 @@ void inbound_transaction(struct exec *x, const struct entry *frame)
     bool needs_joint_node =
         x->asked->has_waited && s->transaction != NULL && s->transaction->needs_joint_node;
     struct share_terms terms = {0};
+    struct out digests = {0};
 
     /* removes the commands that were queued before the transaction had to wait */
     transaction_end(x->server, s);
@@ -101,6 +103,8 @@ void inbound_transaction(struct exec *x, const struct entry *frame)
     s->transaction->needs_joint_node = needs_joint_node;
     x->backing = NULL;
     if (queue_all(x, frame->request.data, &terms)) {
+        for (const struct queued *q = s->transaction->first; x->asked->is_running && q != NULL; q = q->next)
+            lock_share_note(x->asked, q->command, &q->request, &digests);
         if (x->declares)
             (void)batch_declare(x, &exec);
         if (s->transaction->is_share)
@@ -108,6 +112,9 @@ void inbound_transaction(struct exec *x, const struct entry *frame)
         else
             entry_run(x, &exec);
     }
+    if (digests.len > 0 && s->parked == PARK_NOT && x->asked->status == PEER_OK)
+        lock_share_leave(x->worker, x->asked, &digests);
+    out_free(&digests);
     if (s->parked == PARK_NOT)
         transaction_end(x->server, s);
 }

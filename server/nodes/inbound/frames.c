@@ -32,7 +32,6 @@
 #include "server/nodes/remote/link/link.h"
 #include "server/nodes/remote/locks/lock_share.h"
 #include "server/nodes/remote/locks/locking.h"
-#include "server/nodes/near/key_locks.h"
 #include "server/nodes/remote/transaction_frame.h"
 #include "server/net/memory.h"
 #include "server/nodes/remote/link/guard_wire.h"
@@ -120,7 +119,7 @@ static inline enum parse_status add_request(struct batch *b, const struct peer_h
     asked->header = *header;
     asked->status = PEER_OK;
     asked->parts = 0;
-    asked->has_waited = asked->is_queued = asked->lacks_lock = false;
+    asked->has_waited = asked->is_queued = asked->lacks_lock = asked->is_running = false;
     e->status = PARSE_DONE;
     e->repeats = false;
     b->words_len += e->request.argc;
@@ -300,7 +299,7 @@ static enum took take_frame(struct worker *w, struct inbound *inbound, const str
     if (!inbound->proven)
         return inbound_greet(w, inbound, header, body) ? TOOK_OTHER : TOOK_BROKEN;
     if (header->kind == PEER_UNLOCK) {
-        key_locks_release(w->server->key_locks, span_id(header->epoch));
+        lock_share_unlock(w, header->epoch);
         return TOOK_OTHER;
     }
     if (inbound->ends) {
@@ -461,6 +460,28 @@ static void put_cut_off(struct worker *w, const struct entry *e, const struct as
         out_append(out, &(uint8_t){PEER_CUT_OFF}, 1);
 }
 
+/* Returns true if the request, whose answer begins at this mark, has its final reply. If this node does not
+ * know a script, the other one sends the request again with the text. */
+static bool is_executed(const struct exec *x, const struct entry *e, const struct asked *asked, size_t mark)
+{
+    const struct out *out = x->out;
+    size_t reply = mark + INBOUND_ANSWER_HEAD;
+
+    if (x->session->parked != PARK_NOT || asked->status != PEER_OK || out->failed)
+        return false;
+    return e->command == NULL || e->command->with_text == NULL ||
+           !script_text_is_missing(e->command, (struct slice){out->data + reply, out->len - reply});
+}
+
+static void note_executed(struct exec *x, const struct entry *e, struct asked *asked, size_t mark)
+{
+    struct out digests = {0};
+
+    if (asked->header.kind == PEER_REQUEST && (x->out->failed || is_executed(x, e, asked, mark)))
+        lock_share_note(asked, e->command, &e->request, &digests);
+    lock_share_leave(x->worker, asked, &digests);
+}
+
 /* Executes one frame for x->session and writes the answer, or nothing if the request has to wait. Returns
  * false if the session is in a state that no request may leave behind. */
 static bool answer(struct worker *w, const struct inbound *inbound, struct entry *e, struct asked *asked)
@@ -501,6 +522,8 @@ static bool answer(struct worker *w, const struct inbound *inbound, struct entry
         return true;
     }
     lock_share_done(w, asked);
+    if (asked->is_running)
+        note_executed(x, e, asked, mark);
     if (s->outcome != PARK_FRESH) {
         s->outcome = PARK_FRESH;
         if (protect_turns_away(x) && asked->status == PEER_OK && !out->failed) {
@@ -578,19 +601,6 @@ static bool take_in(struct worker *w, struct inbound *inbound, const struct entr
     counter_add(w->exec.counters, forward_guests, 1);
     tell_if_here(w, c);
     return conn_park_request(c, frame);
-}
-
-/* Returns true if the request, whose answer begins at this mark, has its final reply. If this node does not
- * know a script, the other one sends the request again with the text. */
-static bool is_executed(const struct exec *x, const struct entry *e, const struct asked *asked, size_t mark)
-{
-    const struct out *out = x->out;
-    size_t reply = mark + INBOUND_ANSWER_HEAD;
-
-    if (x->session->parked != PARK_NOT || asked->status != PEER_OK || out->failed)
-        return false;
-    return e->command == NULL || e->command->with_text == NULL ||
-           !script_text_is_missing(e->command, (struct slice){out->data + reply, out->len - reply});
 }
 
 /* A bundle without marks is a round by itself. */
@@ -684,6 +694,8 @@ static unsigned execute(struct worker *w, struct inbound *inbound, struct dispat
             inbound_run_bundle(w, inbound, i - asked->parts);
         else
             *alive = answer_in_order(w, inbound, e, asked);
+        if (asked->is_running && (!*alive || s->parked == PARK_NOT))
+            lock_share_leave(w, asked, NULL);
         if (*alive && s->parked == PARK_NOT)
             *alive = inbound_hold(w, inbound, &asked->header, mark, pins);
         else if (*alive)

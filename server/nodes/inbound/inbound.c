@@ -216,6 +216,7 @@ void inbound_request_leave(struct conn *c)
         return;
     }
     unlist_request(inbound, c);
+    lock_share_leave(c->worker, &request_of(c)->asked, NULL);
     if (!request_of(c)->answered)
         inbound_put_status(inbound_answers(inbound->link), c->worker, &request_of(c)->asked.header,
                            PEER_LOST);

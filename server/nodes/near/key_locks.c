@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/random.h>
 
 #include <utlist.h>
@@ -31,10 +32,13 @@ struct lock_entry {
     UT_hash_handle hh;
     enum lock_kind kind;
     bool is_granted, is_stuck, is_blocked, is_blocked_elsewhere, had_share, can_restart;
-    uint64_t place; /* in the order of arrival */
+    bool is_sealed, is_committed, is_recovered;
+    unsigned running;        /* see LOOK_RUNS */
+    struct intents *intents; /* NULL from is_recovered on */
+    uint64_t place;          /* in the order of arrival */
     uint64_t waiter, growth, coordinator, version;
     const void *link;
-    instant granted_at, until, asks_at;
+    instant granted_at, until, asks_at, found_sealed;
     uint64_t *nodes;
     size_t nodes_len, holds_len;
     struct key_hold holds[]; /* followed by the nodes */
@@ -42,7 +46,8 @@ struct lock_entry {
 
 struct key_locks {
     struct key_locks_filter filter;
-    _Atomic uint64_t tokens;
+    _Atomic uint64_t tokens; /* so far */
+    uint64_t first_token;
     pthread_mutex_t mutex;
     struct lock_entry *entries; /* by id, and in the order of arrival */
     unsigned scripts, stuck_spans;
@@ -50,6 +55,8 @@ struct key_locks {
     instant closed_from, closed_until, swept;
     void (*wake)(void *arg, uint64_t waiter);
     void *wake_arg;
+    size_t commits_len;
+    uint64_t commits[KEY_LOCKS_COMMITS]; /* a ring with the tokens of rule 5 */
 };
 
 struct key_locks *key_locks_new(void (*wake)(void *arg, uint64_t waiter), void *arg)
@@ -60,7 +67,7 @@ struct key_locks *key_locks_new(void (*wake)(void *arg, uint64_t waiter), void *
     if (getrandom(&first, sizeof first, 0) != sizeof first || (l = pages_reserve_struct(sizeof *l)) == NULL)
         return NULL;
     pthread_mutex_init(&l->mutex, NULL);
-    l->tokens = first;
+    l->first_token = first % PEER_LOCK_TOKEN;
     l->wake = wake;
     l->wake_arg = arg;
     return l;
@@ -78,6 +85,7 @@ void key_locks_free(struct key_locks **locks)
     HASH_CLEAR(hh, l->entries);
     for (; e != NULL; e = next) {
         next = e->hh.next;
+        free(e->intents);
         free(e);
     }
     pthread_mutex_destroy(&l->mutex);
@@ -86,7 +94,14 @@ void key_locks_free(struct key_locks **locks)
 
 uint64_t key_locks_token(struct key_locks *l)
 {
-    return atomic_fetch_add_explicit(&l->tokens, 1, memory_order_relaxed) % PEER_LOCK_TOKEN + 1;
+    return (l->first_token + atomic_fetch_add_explicit(&l->tokens, 1, memory_order_relaxed)) %
+               PEER_LOCK_TOKEN +
+           1;
+}
+
+bool key_locks_is_own_token(struct key_locks *l, uint64_t token)
+{
+    return (PEER_LOCK_TOKEN + token - 1 - l->first_token) % PEER_LOCK_TOKEN < l->tokens;
 }
 
 /* ---- conflicts ---- */
@@ -289,7 +304,14 @@ static void remove_entry(struct key_locks *l, struct lock_entry *e)
     for (struct lock_entry *other = concerns_scripts ? l->entries : NULL; other != NULL;
          other = other->hh.next)
         wake_if_ready(l, other);
+    free(e->intents);
     free(e);
+}
+
+static void release(struct key_locks *l, struct lock_entry *e)
+{
+    if (e != NULL && !(e->is_sealed && e->is_committed))
+        remove_entry(l, e);
 }
 
 static bool is_closed(const struct key_locks *l, instant now)
@@ -308,6 +330,15 @@ static bool has_key(struct key_locks *l, const struct lock_request *rq,
     return i < rq->keys_len;
 }
 
+static bool take_intents(struct lock_entry *e, const struct lock_request *rq)
+{
+    if (rq->intents == NULL || *rq->intents == NULL || e->intents != NULL)
+        return false;
+    e->intents = *rq->intents;
+    *rq->intents = NULL;
+    return true;
+}
+
 enum lock_result key_locks_take(struct key_locks *l, const struct lock_request *rq, instant now)
 {
     struct lock_entry *e;
@@ -324,7 +355,7 @@ enum lock_result key_locks_take(struct key_locks *l, const struct lock_request *
         l->scripts++;
     }
     if (e->is_granted)
-        return LOCK_GRANTED;
+        return e->is_sealed ? LOCK_REFUSED : take_intents(e, rq) ? LOCK_HELD : LOCK_GRANTED;
     e->until = after(now, rq->max_wait);
     if (rq->kind != LOCK_OF_WAITER && has_turn(l, e)) {
         e->is_granted = true;
@@ -334,6 +365,7 @@ enum lock_result key_locks_take(struct key_locks *l, const struct lock_request *
         e->version = rq->version;
         e->can_restart = rq->can_restart;
         e->waiter = 0;
+        (void)take_intents(e, rq);
         l->growth += e->growth = rq->growth;
         l->filter.granted += e->kind == LOCK_OF_SPAN;
         return LOCK_GRANTED;
@@ -360,11 +392,9 @@ bool key_locks_have(struct key_locks *l, struct lock_id id)
 
 void key_locks_release(struct key_locks *l, struct lock_id id)
 {
-    struct lock_entry *e;
     LOCKED(&l->mutex);
 
-    if ((e = find(l, id)) != NULL)
-        remove_entry(l, e);
+    release(l, find(l, id));
 }
 
 void key_locks_free_keys(struct key_locks *l, uint64_t token)
@@ -372,8 +402,130 @@ void key_locks_free_keys(struct key_locks *l, uint64_t token)
     struct lock_entry *e;
     LOCKED(&l->mutex);
 
+    if ((e = find(l, span_id(token))) == NULL)
+        return;
+    remove_holds(l, e);
+    free(e->intents);
+    e->intents = NULL;
+}
+
+/* ---- sealed spans ---- */
+
+static bool is_remembered(const struct key_locks *l, uint64_t token)
+{
+    for (size_t i = 0; i < MIN(l->commits_len, KEY_LOCKS_COMMITS); i++) {
+        if (l->commits[i] == token)
+            return true;
+    }
+    return false;
+}
+
+static void remember(struct key_locks *l, uint64_t token)
+{
+    if (!is_remembered(l, token))
+        l->commits[l->commits_len++ % KEY_LOCKS_COMMITS] = token;
+}
+
+/* Returns false if the span has ended, because it has nothing to recover. */
+static bool seal(struct key_locks *l, struct lock_entry *e)
+{
+    if (!e->is_sealed)
+        l->swept = (instant){0};
+    e->is_sealed = true;
+    if (e->is_committed)
+        remember(l, e->id.token);
+    if (e->intents != NULL || e->is_recovered)
+        return true;
+    remove_entry(l, e);
+    return false;
+}
+
+void key_locks_seal(struct key_locks *l, uint64_t token, uint64_t place)
+{
+    struct lock_entry *e;
+    LOCKED(&l->mutex);
+
+    if ((e = find(l, span_id(token))) != NULL && e->place == place)
+        (void)seal(l, e);
+}
+
+void key_locks_commit(struct key_locks *l, uint64_t token)
+{
+    struct lock_entry *e;
+    LOCKED(&l->mutex);
+
+    remember(l, token);
+    if ((e = find(l, span_id(token))) == NULL)
+        return;
+    e->is_committed = true;
+    (void)seal(l, e);
+}
+
+void key_locks_end_recovery(struct key_locks *l, uint64_t token)
+{
+    struct lock_entry *e;
+    LOCKED(&l->mutex);
+
     if ((e = find(l, span_id(token))) != NULL)
-        remove_holds(l, e);
+        remove_entry(l, e);
+}
+
+struct span_state key_locks_look(struct key_locks *l, uint64_t token, unsigned how)
+{
+    struct span_state state;
+    struct lock_entry *e;
+    LOCKED(&l->mutex);
+
+    if ((e = find(l, span_id(token))) == NULL)
+        return is_remembered(l, token) ? (struct span_state){.is_sealed = true, .is_committed = true}
+                                       : (struct span_state){0};
+    state = (struct span_state){.exists = true,
+                                .is_granted = e->is_granted,
+                                .is_blocked = e->is_blocked,
+                                .had_share = e->had_share,
+                                .is_sealed = e->is_sealed,
+                                .is_committed = e->is_committed,
+                                .version = e->version,
+                                .place = e->place};
+    e->had_share |= (how & LOOK_BRINGS_SHARE) != 0;
+    if ((how & LOOK_RUNS) && e->is_granted && !e->is_sealed) {
+        e->is_committed = true;
+        e->running++;
+    }
+    if ((how & LOOK_VOTES) && !e->is_committed && e->coordinator != 0)
+        (void)seal(l, e);
+    return state;
+}
+
+static bool has_digests(const struct intents *all, struct slice digests)
+{
+    size_t at = 0;
+
+    while (at < digests.len && memmem(all->bytes, all->keys_len, digests.data + at, sizeof(uint64_t)) != NULL)
+        at += sizeof(uint64_t);
+    return at >= digests.len;
+}
+
+/* Without all digests, no intent is safe to execute. */
+void key_locks_leave(struct key_locks *l, uint64_t token, struct slice digests, bool checks)
+{
+    struct lock_entry *e;
+    struct intents *all;
+    LOCKED(&l->mutex);
+
+    if ((e = find(l, span_id(token))) == NULL)
+        return;
+    e->running -= e->running > 0;
+    if ((all = e->intents) == NULL || digests.len == 0)
+        return;
+    if (digests.len > all->digests_max - all->digests_len) {
+        free(all);
+        e->intents = NULL;
+        return;
+    }
+    CHECK(!checks || has_digests(all, digests));
+    memcpy(all->bytes + all->keys_len + all->digests_len, digests.data, digests.len);
+    all->digests_len += digests.len;
 }
 
 /* ---- keys that move, and nodes that fail ---- */
@@ -417,30 +569,13 @@ void key_locks_lose_link(struct key_locks *l, const void *link, instant until)
     }
 }
 
-struct span_state key_locks_look(struct key_locks *l, uint64_t token, bool brings_share)
-{
-    struct span_state state;
-    struct lock_entry *e;
-    LOCKED(&l->mutex);
-
-    if ((e = find(l, span_id(token))) == NULL)
-        return (struct span_state){0};
-    state = (struct span_state){.exists = true,
-                                .is_granted = e->is_granted,
-                                .is_blocked = e->is_blocked,
-                                .had_share = e->had_share,
-                                .version = e->version};
-    e->had_share |= brings_share;
-    return state;
-}
-
 void key_locks_release_old(struct key_locks *l, uint64_t token, uint64_t place)
 {
     struct lock_entry *e;
     LOCKED(&l->mutex);
 
     if ((e = find(l, span_id(token))) != NULL && e->place == place)
-        remove_entry(l, e);
+        release(l, e);
 }
 
 void key_locks_renew(struct key_locks *l, uint64_t token, instant until, bool is_blocked)
@@ -454,13 +589,28 @@ void key_locks_renew(struct key_locks *l, uint64_t token, instant until, bool is
     e->is_blocked_elsewhere = is_blocked;
 }
 
-/* Returns true if the span has ended. */
-static bool look_after(struct key_locks *l, struct lock_entry *e, instant now,
-                       enum span_verdict (*judge)(void *arg, const struct old_span *s), void *arg)
+static void go_on_sealed(struct key_locks *l, struct lock_entry *e, const struct old_span *s, instant now,
+                         const struct span_judge *j)
+{
+    if (!seal(l, e))
+        return;
+    if (e->found_sealed.ms == 0)
+        e->found_sealed = now;
+    if (since(now, e->found_sealed).ms >= KEY_LOCKS_SEALED_MS) {
+        remove_entry(l, e);
+    } else if (!e->is_recovered && e->running == 0 && j->recover(j->arg, s, e->intents)) {
+        e->is_recovered = true;
+        e->intents = NULL;
+    }
+}
+
+/* Returns true if the judge has ended the span. */
+static bool look_after(struct key_locks *l, struct lock_entry *e, instant now, const struct span_judge *j)
 {
     struct old_span s = {.token = e->id.token,
                          .place = e->place,
                          .was_blocked = e->is_blocked,
+                         .is_sealed = e->is_sealed,
                          .coordinator = e->coordinator,
                          .nodes = e->nodes,
                          .nodes_len = e->nodes_len,
@@ -468,7 +618,7 @@ static bool look_after(struct key_locks *l, struct lock_entry *e, instant now,
                          .has_lost_link = e->coordinator != 0 && e->link == NULL,
                          .is_overdue = !is_before(now, e->until),
                          .needs_news = !is_before(now, e->asks_at)};
-    enum span_verdict verdict = judge(arg, &s);
+    enum span_verdict verdict = j->judge(j->arg, &s);
 
     if (s.needs_news)
         e->asks_at = after(now, (span){ASK_AGAIN_MS});
@@ -476,32 +626,35 @@ static bool look_after(struct key_locks *l, struct lock_entry *e, instant now,
         e->is_stuck = true;
         l->stuck_spans++;
     }
-    l->filter.blocked -= e->is_blocked;
-    e->is_blocked = verdict == SPAN_WAITS_FOR_FAILED_NODE || e->is_blocked_elsewhere;
-    l->filter.blocked += e->is_blocked;
+    if (verdict != SPAN_HAS_ENDED) {
+        l->filter.blocked -= e->is_blocked;
+        e->is_blocked = verdict == SPAN_WAITS_FOR_FAILED_NODE || e->is_blocked_elsewhere;
+        l->filter.blocked += e->is_blocked;
+    }
+    if (e->is_sealed || (verdict == SPAN_HAS_ENDED && e->coordinator != 0))
+        go_on_sealed(l, e, &s, now, j);
+    else if (verdict == SPAN_HAS_ENDED)
+        remove_entry(l, e);
     return verdict == SPAN_HAS_ENDED;
 }
 
-unsigned key_locks_sweep(struct key_locks *l, instant now,
-                         enum span_verdict (*judge)(void *arg, const struct old_span *s), void *arg)
+unsigned key_locks_sweep(struct key_locks *l, instant now, const struct span_judge *judge)
 {
     struct lock_entry *e, *next;
-    unsigned removed = 0;
+    unsigned ended = 0;
     LOCKED(&l->mutex);
 
     if (since(now, l->swept).ms < SWEEP_MS)
         return 0;
     l->swept = now;
     for (e = l->entries; e != NULL; e = next) {
-        bool is_old_span = is_granted_span(e) && since(now, e->granted_at).ms >= SUSPICIOUS_MS;
-
         next = e->hh.next;
-        if (is_old_span ? !look_after(l, e, now, judge, arg) : e->is_granted || is_before(now, e->until))
-            continue;
-        removed += e->is_granted;
-        remove_entry(l, e);
+        if (is_granted_span(e) && (e->is_sealed || since(now, e->granted_at).ms >= SUSPICIOUS_MS))
+            ended += look_after(l, e, now, judge);
+        else if (!e->is_granted && !is_before(now, e->until))
+            remove_entry(l, e);
     }
-    return removed;
+    return ended;
 }
 
 void key_locks_close(struct key_locks *l, instant from, instant until)

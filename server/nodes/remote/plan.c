@@ -63,6 +63,8 @@ bool plan_needs_joint_node(const struct exec *x, const struct command *command, 
         return true;
     if (!command_is_script(command) || has_origins(x))
         return false;
+    if (x->asked != NULL && x->asked->header.has_locks) /* locked keys cannot be fetched */
+        return false;
     if (x->asked != NULL && is_joint_node(x))
         return true;
     return rq->argc > 1 && option_live(x->options, joined_keys_max) > 0 &&

@@ -10,7 +10,7 @@ SETUP = {"nodes": 4, "workers": 2, "latency": 0.0004, "preempt_one_in": 64, "pre
 def play(s):
     s.until_voting()
     forms = "multi-key", "multi", "pipeline"
-    s.workloads.append(Orders(s.weather, s.weather.plan.seed, forms=forms, pause=0.02, may_tear=False))
+    s.workloads.append(Orders(s.weather, s.weather.plan.seed, forms=forms, pause=0.02))
     for k in 1, 2, 3, 4:
         for fault in s.frozen(k), s.cut([k]):
             sleep(0.3)

@@ -25,8 +25,12 @@ def time_for(trips):
 def count_round_trips(s, client, prefix):
     for trips, kind in KINDS:
         requests, replies = zip(*(pair for n in range(COUNT) for pair in kind("%s%d" % (prefix, n))))
-        with s.routes([(1, 2), (1, 3)], latency=LATENCY), s.within(time_for(trips)):
-            assert client.pipeline(requests) == list(replies)
+        with s.routes([(1, 2), (1, 3)], latency=LATENCY):
+            with s.frozen(1):  # each piece of a pipeline would take its own locks
+                client.send(*requests)
+                sleep(0.02)
+            with s.within(time_for(trips)):
+                assert [client.receive() for _ in requests] == list(replies)
 
 
 def memcached_multi_gets(s):

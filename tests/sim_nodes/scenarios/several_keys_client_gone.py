@@ -21,8 +21,7 @@ def play(s):
     client.send(["MSET", *(word for key in KEYS for word in (key, "v"))])
     s.until(lambda: s.info(1, "blocked_clients") == 1)
     assert s.ask(1, "CLIENT", "UNBLOCK", number) == 1
-    assert client.error() == ("CLUSTERDOWN a node that holds some of the keys does not answer; "
-                              "what it was asked to do may be done or not, the rest is")
+    assert client.error() == "CLUSTERDOWN a node that holds some of the keys does not answer, so the outcome is unknown"
     client.close()
     assert s.ask_alone(2, "CLIENT", "UNPAUSE") == "OK"
     s.until(lambda: s.info(1, "connected_clients") == 1 and s.info(1, "blocked_clients") == 0)

@@ -240,12 +240,13 @@ struct call_options ask_options(const struct exec *x, struct ask *a, enum peer_k
 {
     const struct session *s = x->session;
     int64_t left = since(a->deadline, x->steady).ms;
+    uint64_t lock = s->has_locks ? locking_for_frame(x, a->deadline) : locking_without_own(x);
     struct call_options o = {.kind = kind,
                              .dialect = call_dialect(s),
                              .db = (uint8_t)s->db,
                              .flags = (s->modes & SESSION_NO_TOUCH ? PEER_NO_TOUCH : 0) | tracked_flags(x, s),
-                             .has_locks = exec_has_locks(x),
-                             .lock = exec_has_locks(x) ? locking_for_frame(x, a->deadline) : 0,
+                             .has_locks = exec_has_locks(x) || lock != 0,
+                             .lock = lock,
                              .max_wait_ms = left > 0 ? (uint32_t)left : 1,
                              .through = a->through,
                              .stays = !a->repeats,

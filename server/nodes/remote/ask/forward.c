@@ -23,6 +23,7 @@
 #include "server/nodes/remote/gather/split_transaction.h"
 #include "server/nodes/remote/link/detour.h"
 #include "server/nodes/remote/link/link.h"
+#include "server/nodes/remote/locks/locking.h"
 #include "server/nodes/remote/transaction_frame.h"
 #include "server/origin/old_values.h"
 
@@ -170,6 +171,8 @@ static void tell_failure(struct exec *x, const struct request *rq, enum failure 
                       "outcome is unknown")};
     const struct session *s = x->session;
 
+    if (locking_note_failure(x->session) && why <= POSTPONED)
+        why = OUTCOME_UNKNOWN;
     if (s->dialect == DIALECT_MEMCACHE && !s->binary && memcache_noreply(rq))
         return;
     refuse_request(x, rq, "CLUSTERDOWN", why <= POSTPONED ? refuse_undone(x, texts[why]) : texts[why]);

@@ -212,6 +212,20 @@ static bool ask(struct exec *x, struct gather *g, const struct command *command,
 
 /* ---- merging the replies ---- */
 
+/* While a node has its locks, it only refuses a repeated share if it has got the first one. */
+void several_nodes_decide_own_share(struct exec *x, struct gather *g)
+{
+    bool is_confirmed = false;
+
+    for (uint32_t i = 0; i < g->parts_len; i++)
+        is_confirmed |= g->parts[i]->state == ASK_ANSWERED &&
+                        (!ask_has_failed_there(g->parts[i]) || (g->repeats_lost && locking_surely_lasts(x)));
+    if (locking_runs_here(x->session, is_confirmed))
+        return;
+    for (uint32_t k = 0; k < g->keys; k++)
+        g->from[k] = g->from[k] == FROM_HERE ? FROM_NOBODY : g->from[k];
+}
+
 bool several_nodes_begin(struct gather *g, uint32_t places, bool lists)
 {
     bool lost = false;
@@ -392,13 +406,14 @@ void several_nodes_lost(struct exec *x)
     const struct gather *g = gather_of(x);
 
     counter_add(x->counters, gather_lost, 1);
-    if (!g->is_split && g->parts_len == 0 && !several_nodes_has(g, FROM_HERE)) {
+    if (!locking_note_failure(x->session) && !g->is_split && g->parts_len == 0 &&
+        !several_nodes_has(g, FROM_HERE)) {
         reply_error(x, "CLUSTERDOWN %s", refuse_undone(x, "no node serves these keys: nothing was done"));
         return;
     }
     if (!g->is_split) {
-        reply_error(x, "CLUSTERDOWN a node that holds some of the keys does not answer; what it was asked to "
-                       "do may be done or not, the rest is");
+        reply_error(x, "CLUSTERDOWN a node that holds some of the keys does not answer, so the outcome is "
+                       "unknown");
         return;
     }
     reply_error(x,
@@ -668,6 +683,7 @@ bool several_nodes_ready(struct exec *x, const struct entry *e, struct request *
     if (gather_waits(x, g, open && !g->is_cut_off) || gather_is_too_long(x, g))
         return false;
     keep_copies(x, g, command, *rq);
+    several_nodes_decide_own_share(x, g);
     g->lost = several_nodes_begin(g, g->keys, command->asks == ASK_HOLDERS_LIST);
     if (g->lost && !g->abandoned)
         wait_budget_charge(x, ask_wait_began(x->options, g->outage_deadline));

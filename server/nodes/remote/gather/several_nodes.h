@@ -60,6 +60,9 @@ bool several_nodes_divide(const struct command *command, const struct request *r
  * request if it cannot be divided. */
 void several_nodes_write(const struct gather *g, const struct command *command, const struct request *rq,
                          uint32_t first, uint16_t from, struct request *part);
+/* Call it before several_nodes_begin() for a request that may write. If no other node has confirmed its
+ * share, this node's share gets no reply either (rule 6 of locks/recovery.h). */
+void several_nodes_decide_own_share(struct exec *x, struct gather *g);
 /* All replies have arrived that can arrive. Goes back to the first one, and marks the places without a reply.
  * Returns true if there are any. `lists` is true if the replies are lists. */
 bool several_nodes_begin(struct gather *g, uint32_t places, bool lists);

@@ -216,6 +216,7 @@ bool split_ready(struct exec *x)
     }
     if (gather_waits_in_multi(x, g, split_ask(x, g, NULL, NULL)) || gather_is_too_long(x, g))
         return false;
+    several_nodes_decide_own_share(x, g);
     /* EXEC may have to wait for items that are still on another node, and then runs again */
     (void)several_nodes_begin(g, g->keys, true);
     hint_lost_deletes(x, g);

@@ -287,6 +287,14 @@ void calls_unlock(struct worker *w, const struct node_id *node, uint64_t token)
         tell(l, PEER_UNLOCK, PEER_NO_CALL, token);
 }
 
+void calls_commit(struct worker *w, uint64_t token)
+{
+    for (struct link *l = w->links->by_node; l != NULL; l = l->hh.next) {
+        if (link_takes(l, PEER_UNLOCK))
+            tell(l, PEER_UNLOCK, PEER_NO_CALL, token | PEER_LOCK_COMMITS);
+    }
+}
+
 void calls_withdraw_parked(struct link *l)
 {
     l->withdraws = true;

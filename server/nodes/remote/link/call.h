@@ -141,6 +141,8 @@ void call_forget(struct call **call);
 uint32_t call_node_bit(const struct call *call);
 /* Sends an UNLOCK. If the link is not up, the lock has ended with it. */
 void calls_unlock(struct worker *w, const struct node_id *node, uint64_t token);
+/* Sends all nodes an UNLOCK with PEER_LOCK_COMMITS. */
+void calls_commit(struct worker *w, uint64_t token);
 /* Tells these nodes that the client has disconnected, so that other clients can take over its leases. */
 void calls_client_gone(struct worker *w, const struct session *s);
 

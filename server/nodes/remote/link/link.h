@@ -226,10 +226,11 @@ struct links {
     struct call *orphans;
     struct timer orphans_timer;
     /* What other modules keep for each worker. Only the module that defines a type uses its fields. */
-    struct notice *notices; /* for notice.c: those that wait for the next link */
-    struct hints *hints;    /* for hints.c */
-    struct taken *taken;    /* for put_back.c */
-    struct near *near;      /* for near.c; NULL until it is needed */
+    struct notice *notices;      /* for notice.c: those that wait for the next link */
+    struct hints *hints;         /* for hints.c */
+    struct recovery *recoveries; /* for locks/recovery.c */
+    struct taken *taken;         /* for put_back.c */
+    struct near *near;           /* for near.c; NULL until it is needed */
     struct lend_state lend;
     struct event_news_state news;
     struct stream_news_state streams;

@@ -16,6 +16,7 @@
 #include "server/nodes/remote/copies/tracked.h"
 #include "server/nodes/remote/link/link_inside.h"
 #include "server/nodes/remote/link/notice.h"
+#include "server/nodes/remote/locks/recovery.h"
 
 enum { KEPT = 8 /* number of links that are kept although no request needs them */ };
 enum { IDLE_RETRY_MAX_MS = 4000 };
@@ -159,6 +160,7 @@ void links_free(struct links **links)
     calls_end_orphans(all);
     calls_end_unsent(all);
     put_back_free(all);
+    recoveries_free(all);
     hints_free(&all->hints);
     notices_free(all);
     CHECK(all->calls == 0);
@@ -349,6 +351,8 @@ void links_turn(struct links *links)
     calls_end_unsent(links);
     if (links->taken != NULL)
         put_back_turn(links);
+    if (links->recoveries != NULL)
+        recoveries_turn(links);
     hints_turn(links->hints);
 }
 

@@ -3,7 +3,6 @@
 
 #include <sys/param.h>
 
-#include "server/base/check.h"
 #include "server/nodes/control/control.h"
 #include "server/nodes/remote/ask/outage.h"
 #include "server/nodes/remote/hints/hints.h"
@@ -13,26 +12,15 @@
 
 /* ---- before the span has its locks ---- */
 
-static struct slice name_in(struct slice record, uint8_t *db)
-{
-    struct slice rest = {record.data + SHARE_KEY_HEAD, record.len - SHARE_KEY_HEAD}, name;
-
-    CHECK(key_name_cut(&rest, db, &name));
-    return name;
-}
-
 /* A part of a delete looks like the loss of cache keys, and hints bring the rest. */
 bool lock_outage_needs_locks(const struct exec *x, const struct locking *l)
 {
     bool needs = !l->only_deletes;
-    uint8_t db;
+    struct share_key k;
 
-    for (struct slice keys = {l->keys.data, l->keys.len}, record; !needs && keys.len > 0;) {
-        struct slice name;
-
-        (void)cut_key(x->worker->routes.routes, &keys, &record);
-        name = name_in(record, &db);
-        needs = !hints_cover(x->server, db, name);
+    for (struct slice keys = {l->keys.data, l->keys.len}; !needs && keys.len > 0;) {
+        (void)cut_key(x->worker->routes.routes, &keys, &k);
+        needs = !hints_cover(x->server, k.db, k.name);
     }
     return needs && !l->is_pipeline && !l->only_here && !l->validates_itself;
 }
@@ -62,16 +50,16 @@ static instant wait_for_key(const struct exec *x, const struct locking *l, const
 static instant end_of_wait(const struct exec *x, const struct locking *l)
 {
     instant end = x->steady;
-    uint8_t db;
+    struct share_key k;
 
-    for (struct slice keys = {l->keys.data, l->keys.len}, record; keys.len > 0;) {
-        uint16_t home = cut_key(x->worker->routes.routes, &keys, &record);
+    for (struct slice keys = {l->keys.data, l->keys.len}; keys.len > 0;) {
+        uint16_t home = cut_key(x->worker->routes.routes, &keys, &k);
 
         if (home == ROUTE_NOBODY && !l->omits_unserved)
-            end.ms = MAX(end.ms, wait_for_key(x, l, NULL, name_in(record, &db)).ms);
+            end.ms = MAX(end.ms, wait_for_key(x, l, NULL, k.name).ms);
         for (const struct party *p = l->parties; p < l->parties + l->parties_len; p++) {
             if (is_unavailable(p) && (p->member == home || is_borrower(l, node_id_mark(&p->id))))
-                end.ms = MAX(end.ms, wait_for_key(x, l, p, name_in(record, &db)).ms);
+                end.ms = MAX(end.ms, wait_for_key(x, l, p, k.name).ms);
         }
     }
     return end;
@@ -182,7 +170,7 @@ uint64_t locking_token(const struct exec *x)
 {
     if (x->session->has_locks)
         return x->session->locking->token;
-    return x->asked != NULL ? x->asked->lock & PEER_LOCK_TOKEN : 0;
+    return exec_has_locks(x) ? x->asked->lock & PEER_LOCK_TOKEN : 0;
 }
 
 bool locking_may_restart(const struct exec *x)
@@ -197,19 +185,20 @@ bool locking_may_restart(const struct exec *x)
  * Only a span with gaps makes use of all that time, because a node without a lock would refuse the frame. */
 uint64_t locking_for_frame(const struct exec *x, instant deadline)
 {
-    const struct locking *l = x->session->locking;
+    struct locking *l = x->session->locking;
+    uint64_t lock;
     bool is_in_time;
 
-    if (!x->session->has_locks)
-        return x->asked->lock;
     if (l->can_restart)
         return l->token | (locking_may_restart(x) ? PEER_LOCK_RESTARTS : 0);
+    l->is_committed = has_intents(l);
+    lock = l->token | (l->is_committed ? PEER_LOCK_COMMITS : 0);
     if (l->unlocks_early)
-        return l->token | PEER_LOCK_ENDS | PEER_LOCK_NEEDED;
+        return lock | PEER_LOCK_ENDS | PEER_LOCK_NEEDED;
     is_in_time = since(deadline, l->locks_since).ms <= lock_lease(x).ms * 9 / 10 &&
-                 (since(x->steady, l->locks_since).ms <= ACQUIRE_MS ||
+                 ((since(x->steady, l->locks_since).ms <= ACQUIRE_MS && !l->is_committed) ||
                   lock_outage_has_gaps(x->worker->routes.routes, l));
-    return l->token | (is_in_time ? 0 : PEER_LOCK_NEEDED);
+    return lock | (is_in_time ? 0 : PEER_LOCK_NEEDED);
 }
 
 bool locking_admits(const struct exec *x, uint16_t holder, bool stays, bool is_new, uint64_t *unlocked)
@@ -236,4 +225,24 @@ bool locking_may_repeat(const struct worker *w, const struct session *s, const s
            party_of(s->locking, node_id_mark(node)) != NULL &&
            !lock_outage_has_gaps(w->routes.routes, s->locking) &&
            control_suspect_ms(w->server->control, node) < lock_max_wait(&w->exec).ms / 2;
+}
+
+bool locking_note_failure(struct session *s)
+{
+    return s->locking != NULL && (s->locking->has_failure = s->locking->is_committed);
+}
+
+/* Deletes of cache keys never wait for a failed node. And a share with borrowed keys may fail in part. */
+bool locking_runs_here(struct session *s, bool is_confirmed)
+{
+    struct locking *l = s->locking;
+
+    if (l == NULL || !l->is_committed || l->is_pipeline)
+        return true;
+    return l->has_run_here |= is_confirmed || !l->unlocks_early;
+}
+
+bool locking_surely_lasts(const struct exec *x)
+{
+    return x->session->has_locks && since(x->steady, x->session->locking->locks_since).ms < lock_lease(x).ms;
 }

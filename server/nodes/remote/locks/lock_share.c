@@ -2,7 +2,6 @@
 
 #include <stdlib.h>
 
-#include "protocol/key_names.h"
 #include "server/command/admission/admission.h"
 #include "server/command/admission/kept_writes.h"
 #include "server/core/batch.h"
@@ -14,6 +13,7 @@
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/link/detour.h"
 #include "server/nodes/remote/link/link.h"
+#include "server/nodes/remote/locks/intents.h"
 #include "server/nodes/remote/locks/lock_watch.h"
 #include "server/push/park.h"
 
@@ -30,30 +30,26 @@ struct share {
     struct lock_request request;
     struct slice names;
     struct out keys, nodes;
-    bool writes, is_home;
+    size_t intents_count;
+    uint32_t generations;
+    uint8_t dialect, db;
+    bool writes, is_home, recovers;
     const char *refusal; /* with SHARE_REFUSED */
 };
 
-static bool cut_key(struct slice *names, uint8_t *flags, struct planned_write *key)
+static void note_home_key(const struct routes *routes, struct share *s, unsigned slot)
 {
-    if (names->len < SHARE_KEY_HEAD)
-        return false;
-    *flags = names->data[0];
-    key->growth = (struct key_growth){.adds = *flags & LOCK_KEY_ADDS,
-                                      .replaces = *flags & LOCK_KEY_REPLACES,
-                                      .bytes = (uint32_t)number_get(names->data + 1, 4)};
-    *names = (struct slice){names->data + SHARE_KEY_HEAD, names->len - SHARE_KEY_HEAD};
-    return key_name_cut(names, &key->db, &key->name);
+    s->is_home &= routes_holder(routes, slot) == ROUTE_HERE;
+    s->generations += routes->generation[routes_granule(routes, slot)];
 }
 
 /* Returns false if the body is wrong, or if memory is short. */
 static bool read_share(struct exec *x, struct slice body, struct share *s)
 {
-    size_t nodes_len = body.len >= SHARE_HEAD_BYTES ? number_get(body.data + 9, 2) : 0;
+    size_t nodes_len = body.len >= SHARE_HEAD_BYTES ? number_get(body.data + 11, 2) : 0;
     size_t head = SHARE_HEAD_BYTES + 8 * nodes_len;
-    struct planned_write k;
+    struct share_key k;
     struct slice left;
-    uint8_t flags;
 
     if (body.len < head)
         return false;
@@ -63,19 +59,25 @@ static bool read_share(struct exec *x, struct slice body, struct share *s)
         out_append(&s->nodes, &node, sizeof node);
     }
     left = s->names = (struct slice){body.data + head, body.len - head};
-    while (cut_key(&left, &flags, &k)) {
+    while (share_key_cut(&left, &k)) {
         struct locked_key key = {.hash = store_key_in(x->store, k.db, k.name).hash,
-                                 .writes = flags & LOCK_KEY_WRITES};
+                                 .writes = k.flags & LOCK_KEY_WRITES};
 
+        if (k.intent.len > 0 && k.intent.len < INTENT_DIGEST_BYTES)
+            return false;
         out_append(&s->keys, &key, sizeof key);
         s->writes |= key.writes;
-        s->request.growth += k.growth.bytes;
-        s->is_home &= !(flags & LOCK_KEY_AT_HOME) ||
-                      routes_holder(x->worker->routes.routes, slot_of_key(k.name)) == ROUTE_HERE;
+        s->request.growth += k.adds;
+        s->intents_count += k.intent.len > 0;
+        if (k.flags & LOCK_KEY_AT_HOME)
+            note_home_key(x->worker->routes.routes, s, slot_of_key(k.name));
     }
     s->request.id = span_id(number_get(body.data, 8));
     s->request.waiter = body.data[8] & LOCK_WAITS ? address_of(x->session) : 0;
     s->request.can_restart = body.data[8] & LOCK_CAN_RESTART;
+    s->recovers = body.data[8] & LOCK_RECOVERS;
+    s->dialect = body.data[9];
+    s->db = body.data[10];
     s->request.nodes = (const void *)s->nodes.data;
     s->request.nodes_len = nodes_len;
     s->request.keys = (const void *)s->keys.data;
@@ -111,10 +113,15 @@ static bool has_room(struct exec *x, const struct share *s)
 {
     struct out writes = {0};
     struct planned_write w;
-    uint8_t flags;
+    struct share_key k;
     bool fits;
 
-    for (struct slice names = s->names; cut_key(&names, &flags, &w);) {
+    for (struct slice names = s->names; share_key_cut(&names, &k);) {
+        w = (struct planned_write){.db = k.db,
+                                   .name = k.name,
+                                   .growth = {.adds = k.flags & LOCK_KEY_ADDS,
+                                              .replaces = k.flags & LOCK_KEY_REPLACES,
+                                              .bytes = k.adds}};
         if ((w.growth.adds || w.growth.replaces) && keys_holder(x->worker, w.db, w.name) == ROUTE_HERE)
             out_append(&writes, &w, sizeof w);
     }
@@ -125,11 +132,10 @@ static bool has_room(struct exec *x, const struct share *s)
 
 static bool lacks_replica(struct exec *x, const struct share *s)
 {
-    struct planned_write k;
-    uint8_t flags;
+    struct share_key k;
 
-    for (struct slice names = s->names; (x->server->modes & SERVER_STANDBY) && cut_key(&names, &flags, &k);) {
-        if ((flags & LOCK_KEY_WRITES) && store_keeps(x->store, k.db, k.name) &&
+    for (struct slice names = s->names; (x->server->modes & SERVER_STANDBY) && share_key_cut(&names, &k);) {
+        if ((k.flags & LOCK_KEY_WRITES) && store_keeps(x->store, k.db, k.name) &&
             keys_holder(x->worker, k.db, k.name) == ROUTE_HERE)
             return standby_refuses_writes(x->server);
     }
@@ -153,6 +159,25 @@ static enum share_state check_locked_keys(struct exec *x, struct share *s)
     return call_in_loans(x, s) ? SHARE_SOON : SHARE_GRANTED;
 }
 
+static enum lock_result take_with_intents(struct exec *x, struct share *s)
+{
+    struct intents *intents = NULL;
+    enum lock_result result;
+
+    if (s->intents_count > 0 || s->recovers) {
+        if ((intents = intents_new(x->worker, s->names, s->intents_count)) == NULL)
+            return LOCK_REFUSED;
+        intents->generations = s->generations;
+        intents->dialect = s->dialect;
+        intents->db = s->db;
+    }
+    s->request.intents = &intents;
+    result = key_locks_take(x->server->key_locks, &s->request, x->steady);
+    s->request.intents = NULL;
+    free(intents);
+    return result;
+}
+
 static enum share_state take(struct exec *x, struct share *s)
 {
     enum lock_result result;
@@ -163,7 +188,9 @@ static enum share_state take(struct exec *x, struct share *s)
                                                                                               : SHARE_LATER;
     if (is_paused(x, s->writes))
         return SHARE_PAUSED;
-    if ((result = key_locks_take(x->server->key_locks, &s->request, x->steady)) != LOCK_GRANTED) {
+    if ((result = take_with_intents(x, s)) == LOCK_HELD)
+        return SHARE_GRANTED;
+    if (result != LOCK_GRANTED) {
         lock_watch(x->worker);
         return result == LOCK_BUSY ? SHARE_BUSY : result == LOCK_BLOCKED ? SHARE_BLOCKED : SHARE_LATER;
     }
@@ -179,13 +206,13 @@ static uint8_t put_borrowers(struct exec *x, uint64_t coordinator, struct slice 
     const struct routes *r = x->worker->routes.routes;
     struct joint_keys *j = x->server->joint_keys;
     struct joint_keys_sizes sizes = joint_keys_sizes(j);
-    uint8_t found = sizes.guests > 0 ? SHARE_HAS_GUESTS : 0, flags, mark[8];
+    uint8_t found = sizes.guests > 0 ? SHARE_HAS_GUESTS : 0, mark[8];
     uint64_t last = 0;
     bool is_known; /* the coordinator is the key's home */
     struct node_id borrower;
-    struct planned_write k;
+    struct share_key k;
 
-    while (sizes.away + sizes.guests > 0 && cut_key(&names, &flags, &k)) {
+    while (sizes.away + sizes.guests > 0 && share_key_cut(&names, &k)) {
         if (!joint_keys_in_slot(j, slot_of_key(k.name)))
             continue;
         if (joint_keys_place(j, k.db, k.name, &borrower) != JOINT_KEYS_HOME) {
@@ -253,56 +280,114 @@ void lock_share_serve(struct exec *x, struct slice body)
         (void)exec_park_early(x, (span){0}, after(x->steady, (span){KEY_LOCKS_LOOK_MS}), "another-node");
 }
 
+void lock_share_unlock(struct worker *w, uint64_t lock)
+{
+    if (!(lock & PEER_LOCK_COMMITS)) {
+        key_locks_release(w->server->key_locks, span_id(lock));
+        return;
+    }
+    key_locks_commit(w->server->key_locks, lock & PEER_LOCK_TOKEN);
+    lock_watch(w);
+}
+
 /* ---- the requests of a span ---- */
 
 /* A node on a detour may have a share of its own. And the coordinator may only have guessed that the joint
  * node has a key. */
 static bool is_passed_on(struct exec *x, const struct peer_header *h, const struct entry *e)
 {
+    uint8_t room[COMMAND_KEY_ROOM];
+    struct key key;
+
     if (h->kind == PEER_TRANSACTION)
         return (h->flags & PEER_HOPS) == HOPS_BY_ANOTHER;
-    return h->kind == PEER_REQUEST && e->key.data != NULL && x->worker->routes.routes != NULL &&
-           keys_holder(x->worker, x->db, key_slice(&e->key)) != ROUTE_HERE;
+    if (h->kind != PEER_REQUEST || e->command == NULL || x->worker->routes.routes == NULL ||
+        !command_arity_ok(e->command->arity, e->request.argc))
+        return false;
+    if ((key = entry_key(x, e, room)).data == NULL)
+        key = e->key; /* the first of several keys */
+    return key.data != NULL && keys_holder(x->worker, x->db, key_slice(&key)) != ROUTE_HERE;
 }
 
-static struct span_state look_at_locks(struct worker *w, struct asked *asked, bool brings_share)
+static struct span_state look_at_locks(struct worker *w, struct asked *asked, unsigned how)
 {
-    struct span_state state =
-        key_locks_look(w->server->key_locks, asked->lock & PEER_LOCK_TOKEN, brings_share);
+    struct span_state state = key_locks_look(w->server->key_locks, asked->lock & PEER_LOCK_TOKEN, how);
 
     asked->has_all_locks =
         state.is_granted && w->routes.routes != NULL && state.version == w->routes.routes->version;
     return state;
 }
 
+/* Rule 5 of recovery.h. The UNLOCK may have been lost. */
+static bool may_run_without_locks(struct worker *w, struct asked *asked)
+{
+    uint64_t token = asked->lock & PEER_LOCK_TOKEN;
+
+    asked->header.has_locks = false;
+    key_locks_release(w->server->key_locks, span_id(token));
+    return !key_locks_look(w->server->key_locks, token, 0).is_committed;
+}
+
+static bool may_run_with_locks(struct worker *w, struct asked *asked)
+{
+    uint64_t terms = asked->lock & PEER_LOCK_TERMS;
+    bool commits = asked->lock & PEER_LOCK_COMMITS;
+    struct span_state state;
+
+    asked->frees_keys = asked->lock & PEER_LOCK_ENDS;
+    state = look_at_locks(w, asked, (asked->frees_keys ? LOOK_BRINGS_SHARE : 0) | (commits ? LOOK_RUNS : 0));
+    asked->is_running = commits && state.is_granted && !state.is_sealed;
+    return (terms == 0 || state.is_granted) && !(terms == PEER_LOCK_REPEATS && state.had_share) &&
+           !(commits && state.is_sealed);
+}
+
 bool lock_share_admits(struct exec *x, struct asked *asked, const struct entry *e)
 {
     const struct peer_header *h = &asked->header;
-    struct span_state state;
-    uint64_t terms;
 
     asked->lock = h->has_locks && !(h->marks & PEER_GUARDED) ? h->epoch : 0;
     asked->has_all_locks = h->has_locks && asked->lock == 0;
     asked->lacks_lock = asked->is_blocked = asked->frees_keys = false;
-    if (asked->lock == 0 || is_passed_on(x, h, e)) {
+    if (asked->lock & PEER_LOCK_GIVEN_UP)
+        asked->lacks_lock = !may_run_without_locks(x->worker, asked);
+    else if (asked->lock != 0 && !is_passed_on(x, h, e))
+        asked->lacks_lock = !may_run_with_locks(x->worker, asked);
+    else
         lock_share_resume(x->worker, asked);
-        return true;
-    }
-    asked->frees_keys = asked->lock & PEER_LOCK_ENDS;
-    state = look_at_locks(x->worker, asked, asked->frees_keys);
-    terms = asked->lock & PEER_LOCK_TERMS;
-    asked->lacks_lock = (terms != 0 && !state.is_granted) || (terms == PEER_LOCK_REPEATS && state.had_share);
-    return !asked->lacks_lock || (h->kind != PEER_BUNDLE && terms != PEER_LOCK_RESTARTS);
+    return !asked->lacks_lock ||
+           (h->kind != PEER_BUNDLE && (asked->lock & PEER_LOCK_TERMS) != PEER_LOCK_RESTARTS);
 }
 
 void lock_share_resume(struct worker *w, struct asked *asked)
 {
-    if (asked->lock != 0)
-        (void)look_at_locks(w, asked, false);
+    if (asked->lock != 0 && asked->header.has_locks)
+        (void)look_at_locks(w, asked, 0);
+}
+
+void lock_share_note(const struct asked *asked, const struct command *c, const struct request *rq,
+                     struct out *digests)
+{
+    if (asked->is_running && !asked->frees_keys && !asked->lacks_lock)
+        intents_digest(c, rq, digests);
 }
 
 void lock_share_done(struct worker *w, const struct asked *asked)
 {
     if (asked->frees_keys && !asked->lacks_lock && asked->status == PEER_OK)
         key_locks_free_keys(w->server->key_locks, asked->lock & PEER_LOCK_TOKEN);
+}
+
+void lock_share_leave(struct worker *w, struct asked *asked, struct out *digests)
+{
+    struct slice executed = {0};
+
+    if (!asked->is_running)
+        return;
+    if (digests != NULL)
+        executed = (struct slice){digests->data, digests->failed ? SIZE_MAX : digests->len};
+    key_locks_leave(w->server->key_locks, asked->lock & PEER_LOCK_TOKEN, executed,
+                    option_live(w->exec.options, self_check));
+    asked->is_running = false;
+    if (digests != NULL)
+        out_free(digests);
 }

@@ -1,10 +1,11 @@
 /* lock_share.h - locks this node's share of a span (locking.h). The coordinator does the same for its own.
  *
- *   LOCK     8 token   1 enum lock_flags   2 number of nodes   8 mark of each node
- *            then for each key: 1 enum lock_key_flags   4 bytes that it adds   1 database   2 length   name
+ *   LOCK     8 token   1 enum lock_flags   1 enum peer_dialect   1 database of the client
+ *            2 number of nodes   8 mark of each node   then the keys (share_key.h)
  *            answer: 1 enum share_state   1 enum share_flags   8 mark of each node that has borrowed a key,
  *            or with SHARE_REFUSED the text of the error
- *   UNLOCK   has the token in place of the epoch, and gets no answer
+ *   UNLOCK   has the token in place of the epoch, and gets no answer. With PEER_LOCK_COMMITS, the node
+ *            first executes the intents that are left (recovery.h)
  *
  * A LOCK that waits is answered after KEY_LOCKS_LOOK_MS at the latest, and keeps its place if it is sent
  * again. So the coordinator notices a frozen node as early as for any other request. */
@@ -12,19 +13,14 @@
 #define CORRAL_LOCK_SHARE_H
 
 #include "server/core/batch.h"
+#include "server/nodes/remote/locks/share_key.h"
 
-enum { SHARE_HEAD_BYTES = 11, SHARE_KEY_HEAD = 5, SHARE_ANSWER_BYTES = 2 };
+enum { SHARE_HEAD_BYTES = 13, SHARE_ANSWER_BYTES = 2 };
 
 enum lock_flags {
     LOCK_WAITS = 1,
-    LOCK_CAN_RESTART = 2 /* the span is a single read, so it can begin again if it loses its locks */
-};
-
-enum lock_key_flags {
-    LOCK_KEY_WRITES = 1,
-    LOCK_KEY_AT_HOME = 2, /* the coordinator thinks that this node serves the key's slot */
-    LOCK_KEY_ADDS = 4,    /* these two are as in struct key_growth */
-    LOCK_KEY_REPLACES = 8
+    LOCK_CAN_RESTART = 2, /* the span is a single read, so it can begin again if it loses its locks */
+    LOCK_RECOVERS = 4     /* the coordinator may have to find out the outcome, even if it has no intents */
 };
 
 enum share_state {
@@ -49,6 +45,8 @@ void lock_share_take(struct exec *x, uint64_t coordinator, struct slice body, co
                      struct out *answer);
 /* Answers the LOCK of x->asked, or lets it wait. */
 void lock_share_serve(struct exec *x, struct slice body);
+/* Handles an UNLOCK. */
+void lock_share_unlock(struct worker *w, uint64_t lock);
 /* The link over which these locks have come has closed. */
 void lock_share_lose_link(struct worker *w, const struct session *link);
 
@@ -57,8 +55,13 @@ void lock_share_lose_link(struct worker *w, const struct session *link);
 bool lock_share_admits(struct exec *x, struct asked *asked, const struct entry *e);
 /* Call it when the frame has waited. It is executed even if its locks have ended meanwhile. */
 void lock_share_resume(struct worker *w, struct asked *asked);
+/* Call it for each request of the frame that has been executed. */
+void lock_share_note(const struct asked *asked, const struct command *command, const struct request *rq,
+                     struct out *digests);
 /* Call it when a request or transaction has its answer. */
 void lock_share_done(struct worker *w, const struct asked *asked);
+/* Call it when the frame has ended in any way. Takes the digests of lock_share_note(), which may be NULL. */
+void lock_share_leave(struct worker *w, struct asked *asked, struct out *digests);
 
 /* Returns for how long others have to wait for a request or a client that does not go on. */
 static inline span lock_max_wait(const struct exec *x)

@@ -7,6 +7,7 @@
 #include "server/nodes/control/control.h"
 #include "server/nodes/near/key_locks.h"
 #include "server/nodes/remote/link/link.h"
+#include "server/nodes/remote/locks/recovery.h"
 
 enum { TOKEN_BYTES = 8, ANSWER_MS = 250 };
 
@@ -60,45 +61,64 @@ static void on_answered(void *arg, struct call *call, const struct call_answer *
 {
     struct question *q = arg;
     struct worker *w = q->worker;
-    bool has_news = answer->end == CALL_ANSWERED && answer->bytes.len == 1;
+    struct key_locks *locks = w->server->key_locks;
 
     (void)call;
-    if (has_news && answer->bytes.data[0] == SPAN_IS_OVER)
-        key_locks_release_old(w->server->key_locks, q->token, q->place);
-    else if (has_news)
-        key_locks_renew(w->server->key_locks, q->token, after(w->steady, lock_lease(&w->exec)),
+    switch (answer->end == CALL_ANSWERED && answer->bytes.len == 1 ? answer->bytes.data[0] : -1) {
+    case SPAN_IS_OVER: key_locks_release_old(locks, q->token, q->place); break;
+    case SPAN_IS_COMMITTED: key_locks_commit(locks, q->token); break;
+    case SPAN_IS_UNKNOWN: key_locks_seal(locks, q->token, q->place); break;
+    case SPAN_GOES_ON:
+    case SPAN_IS_BLOCKED:
+        key_locks_renew(locks, q->token, after(w->steady, lock_lease(&w->exec)),
                         answer->bytes.data[0] == SPAN_IS_BLOCKED);
+        break;
+    default: break;
+    }
     free(q);
+}
+
+bool lock_watch_ask(struct worker *w, uint16_t member, uint64_t token, enum span_question what,
+                    void (*done)(void *arg, struct call *call, const struct call_answer *answer), void *arg)
+{
+    struct call_options o = {
+        .kind = PEER_HELD, .max_wait_ms = ANSWER_MS, .done = done, .told = call_waits_if_busy, .arg = arg};
+    uint8_t body[TOKEN_BYTES + 1];
+
+    number_put(number_put(body, token, TOKEN_BYTES), what, 1);
+    return call_message(w, member, (struct slice){body, sizeof body}, &o) != NULL;
 }
 
 static void ask(struct worker *w, uint16_t coordinator, const struct old_span *s)
 {
     struct question *q = malloc(sizeof *q);
-    struct call_options o = {.kind = PEER_HELD,
-                             .max_wait_ms = ANSWER_MS,
-                             .done = on_answered,
-                             .told = call_waits_if_busy,
-                             .arg = q};
-    uint8_t body[TOKEN_BYTES];
 
     if (q == NULL)
         return;
     *q = (struct question){w, s->token, s->place};
-    number_put(body, s->token, sizeof body);
-    if (call_message(w, coordinator, (struct slice){body, sizeof body}, &o) == NULL)
+    if (!lock_watch_ask(w, coordinator, s->token, ASKS_COORDINATOR, on_answered, q))
         free(q);
+}
+
+static enum span_news news_of(struct key_locks *locks, uint64_t token, enum span_question what)
+{
+    struct span_state state = key_locks_look(locks, token, what == ASKS_FOR_VOTE ? LOOK_VOTES : 0);
+
+    if (state.is_committed && (what == ASKS_FOR_VOTE || state.is_sealed))
+        return SPAN_IS_COMMITTED;
+    if (what == ASKS_FOR_VOTE || state.is_sealed || !key_locks_is_own_token(locks, token))
+        return SPAN_IS_UNKNOWN;
+    return !state.exists ? SPAN_IS_OVER : state.is_blocked ? SPAN_IS_BLOCKED : SPAN_GOES_ON;
 }
 
 enum peer_status lock_watch_serve(struct worker *w, const struct node_question *q, struct out *out)
 {
-    struct span_state state;
     uint8_t news;
 
-    if (q->body.len != TOKEN_BYTES)
+    if (q->body.len != TOKEN_BYTES + 1)
         return PEER_OVERLOADED;
     lock_watch(w);
-    state = key_locks_look(w->server->key_locks, number_get(q->body.data, TOKEN_BYTES), false);
-    news = !state.exists ? SPAN_IS_OVER : state.is_blocked ? SPAN_IS_BLOCKED : SPAN_GOES_ON;
+    news = news_of(w->server->key_locks, number_get(q->body.data, TOKEN_BYTES), q->body.data[TOKEN_BYTES]);
     out_append(out, &news, 1);
     return PEER_OK;
 }
@@ -126,6 +146,8 @@ static enum span_verdict judge(void *arg, const struct old_span *s)
     uint16_t coordinator = member_of(w->routes.routes, s->coordinator);
     struct link *l = view_lives(w->routes.routes->view, coordinator) ? links_to(w->links, coordinator) : NULL;
 
+    if (s->is_sealed)
+        return has_failed_node(w, s) ? SPAN_WAITS_FOR_FAILED_NODE : SPAN_WORKS;
     if (s->is_overdue && (l == NULL || !may_answer(l)))
         return SPAN_HAS_ENDED;
     if (s->has_lost_link && (l == NULL || has_ended(w, l)))
@@ -137,9 +159,15 @@ static enum span_verdict judge(void *arg, const struct old_span *s)
     return has_failed_node(w, s) ? SPAN_WAITS_FOR_FAILED_NODE : SPAN_WORKS;
 }
 
+static bool recover(void *w, const struct old_span *s, struct intents *intents)
+{
+    return recovery_begin(w, s, intents);
+}
+
 void lock_watch(struct worker *w)
 {
     if (w->links != NULL && w->routes.routes != NULL)
-        counter_add(w->exec.counters, locks_broken,
-                    key_locks_sweep(w->server->key_locks, w->steady, judge, w));
+        counter_add(
+            w->exec.counters, locks_broken,
+            key_locks_sweep(w->server->key_locks, w->steady, &(struct span_judge){judge, recover, w}));
 }

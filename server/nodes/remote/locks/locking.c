@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-#include "protocol/key_names.h"
 #include "server/base/check.h"
 #include "server/command/admission/admission.h"
 #include "server/herd/protect.h"
@@ -15,6 +14,7 @@
 #include "server/nodes/remote/ask/queue.h"
 #include "server/nodes/remote/hints/hints.h"
 #include "server/nodes/remote/link/link.h"
+#include "server/nodes/remote/locks/intents.h"
 #include "server/nodes/remote/locks/lock_watch.h"
 #include "server/nodes/remote/transaction_frame.h"
 #include "server/push/park.h"
@@ -22,6 +22,7 @@
 enum {
     DOUBLINGS_MAX = 3, /* of ACQUIRE_MS, for slow links */
     AGAIN_MS = 5,
+    LONG_INTENTS_BYTES = 64 * 1024,
     NO_REQUESTS = 1 /* no request ends at this position */
 };
 
@@ -41,6 +42,9 @@ bool locking_begin(struct exec *x, bool is_pipeline)
     l->behind_detour = NOBODY;
     l->was_fresh = s->outcome == PARK_FRESH;
     l->began = x->steady;
+    /* A watched transaction may have to be left out. */
+    l->lacks_intents = is_pipeline && s->transaction != NULL &&
+                       (s->transaction->watched.len > 0 || s->transaction->expected != NULL);
     s->locking = l;
     s->holding |= HOLDS_LOCKS;
     return true;
@@ -54,6 +58,19 @@ struct adding {
     bool writes, has_origin;
 };
 
+/* `flags` says where the key's flags are. */
+static void add_intent(struct adding *a, struct locking *l, size_t flags, uint32_t nth, struct slice name)
+{
+    size_t before = l->keys.len;
+    enum intent_result result = intents_put(a->x, a->command, a->rq, nth, name, &l->keys);
+
+    l->lacks_intents = result == INTENT_TOO_LONG;
+    if (result != INTENT_ADDED || l->keys.failed)
+        return;
+    l->keys.data[flags] |= LOCK_KEY_HAS_INTENT;
+    l->intents_bytes += l->keys.len - before;
+}
+
 static void add_key(void *arg, struct slice name)
 {
     struct adding *a = arg;
@@ -62,6 +79,7 @@ static void add_key(void *arg, struct slice name)
     struct key_growth growth =
         a->writes ? admission_growth(a->command, a->rq, a->keys++) : (struct key_growth){0};
     unsigned slot = slot_of_key(name);
+    size_t flags = l->keys.len + SLOT_BYTES;
     uint8_t *p;
 
     a->has_origin |= (x->server->modes & SERVER_ORIGINS) && hooks.has_origin(x, x->db, name);
@@ -74,6 +92,8 @@ static void add_key(void *arg, struct slice name)
     p = number_put(p, growth.bytes, 4);
     out_commit(&l->keys, key_name_put(p, x->db, name));
     l->writes |= a->writes;
+    if (a->writes && !l->lacks_intents)
+        add_intent(a, l, flags, a->keys - 1, name);
 }
 
 bool locking_add(struct exec *x, const struct command *c, const struct request *rq)
@@ -82,6 +102,7 @@ bool locking_add(struct exec *x, const struct command *c, const struct request *
 
     if (c->asks != ASK_BY_QUEUE) {
         x->session->locking->only_deletes &= !x->session->locking->is_pipeline && request_deletes(c, rq);
+        x->session->locking->lacks_intents |= a.writes && !intents_can_replace(x, c, rq);
         keys_each(x, c, rq, add_key, &a);
         return !a.has_origin;
     }
@@ -101,6 +122,8 @@ void locking_extend(struct exec *x, const struct entry *e, bool needs_homes)
     if (needs_homes && l->ends_if_borrowed == 0)
         l->ends_if_borrowed = l->ends != 0 ? l->ends : NO_REQUESTS;
     l->ends = queue_place(x->session, e->end);
+    if (l->is_pipeline && l->writes)
+        out_append(&l->pieces, &(struct span_piece){l->ends, l->keys.len}, sizeof(struct span_piece));
 }
 
 /* ---- the nodes ---- */
@@ -178,8 +201,8 @@ static void begin_attempt(struct exec *x, struct locking *l)
     if (l->setback != NO_SETBACK)
         return;
     is_party = (bool *)(l->parties + members + 1);
-    for (struct slice keys = {l->keys.data, l->keys.len}, record; keys.len > 0;) {
-        uint16_t home = cut_key(r, &keys, &record);
+    for (struct slice keys = {l->keys.data, l->keys.len}; keys.len > 0;) {
+        uint16_t home = cut_key(r, &keys, &(struct share_key){0});
 
         if (home == ROUTE_NOBODY && !l->omits_unserved)
             set_back(l, SLOTS_MOVE);
@@ -196,26 +219,56 @@ static void begin_attempt(struct exec *x, struct locking *l)
 
 /* ---- asking one node ---- */
 
+/* This node notes no digests of its own requests. So it only takes the intents of a pipeline when it knows
+ * which are left. */
+static bool needs_intents(const struct party *p)
+{
+    const struct locking *l = p->locking;
+
+    return l->writes && !l->lacks_intents && !(p->member == ROUTE_HERE && l->is_pipeline && !l->is_abandoned);
+}
+
+/* Returns the keys of the requests that this node has not executed yet. */
+static struct slice keys_left(const struct locking *l)
+{
+    const struct span_piece *pieces = (const void *)l->pieces.data;
+    size_t done = l->pieces.failed ? l->keys.len : 0;
+
+    for (size_t i = 0; !l->pieces.failed && i < l->pieces.len / sizeof *pieces; i++) {
+        if (pieces[i].ends <= MAX(l->turns_until, l->ran_ahead_until))
+            done = pieces[i].keys_end;
+    }
+    return (struct slice){l->keys.data + done, l->keys.len - done};
+}
+
 static void write_share(const struct exec *x, const struct party *p, bool waits, struct out *body)
 {
     const struct locking *l = p->locking;
     bool is_omitted = has_mark(&l->omitted, node_id_mark(&p->id)); /* only the coordinator takes part then */
     uint8_t flags = (waits ? LOCK_WAITS : 0) | (l->can_restart ? LOCK_CAN_RESTART : 0);
+    bool sends_intents = needs_intents(p) && !p->awaits_intents;
     uint8_t *at = out_room(body, SHARE_HEAD_BYTES + 8 * l->parties_len + l->keys.len);
 
     if (at == NULL)
         return;
-    at = number_put(number_put(number_put(at, l->token, 8), flags, 1), l->parties_len, 2);
+    flags |= sends_intents && p->member == ROUTE_HERE ? LOCK_RECOVERS : 0;
+    at = number_put(number_put(at, l->token, 8), flags, 1);
+    at = number_put(number_put(at, call_dialect(l->session), 1), (uint64_t)l->session->db, 1);
+    at = number_put(at, l->parties_len, 2);
     for (unsigned i = 0; i < l->parties_len; i++)
         at = number_put(at, node_id_mark(&l->parties[i].id), 8);
-    for (struct slice keys = {l->keys.data, is_omitted ? 0 : l->keys.len}, record; keys.len > 0;) {
-        bool is_home = cut_key(x->worker->routes.routes, &keys, &record) == p->member;
+    for (struct slice keys = l->is_abandoned ? keys_left(l) : (struct slice){l->keys.data, l->keys.len};
+         keys.len > 0 && !is_omitted;) {
+        struct share_key k;
+        bool is_home = cut_key(x->worker->routes.routes, &keys, &k) == p->member;
+        size_t len = sends_intents ? k.bytes.len : SHARE_KEY_HEAD + KEY_NAME_HEAD + k.name.len;
 
         if (!is_home && !p->gets_all_keys)
             continue;
-        memcpy(at, record.data, record.len);
-        *at |= is_home ? LOCK_KEY_AT_HOME : 0;
-        at += record.len;
+        memcpy(at, k.bytes.data, len);
+        *at = (sends_intents ? k.flags : k.flags & (uint8_t)~LOCK_KEY_HAS_INTENT) |
+              (is_home ? LOCK_KEY_AT_HOME | LOCK_KEY_IS_LEFT : 0);
+        at += len;
     }
     out_commit(body, at);
 }
@@ -231,6 +284,7 @@ static void take_answer(struct party *p, struct slice answer)
     set_back_by(p, state <= SHARE_FAILED ? setbacks[state] : NO_LOCKS);
     p->state = state == SHARE_GRANTED ? PARTY_GRANTED : state == SHARE_BUSY ? PARTY_BUSY : PARTY_OPEN;
     l->has_queued |= state == SHARE_BUSY;
+    l->defers_intents |= state != SHARE_GRANTED && l->intents_bytes > LONG_INTENTS_BYTES;
     if (state == SHARE_REFUSED && l->refusal.len == 0)
         out_append(&l->refusal, answer.data + SHARE_ANSWER_BYTES, answer.len - SHARE_ANSWER_BYTES);
     if (state != SHARE_GRANTED)
@@ -291,6 +345,8 @@ static void ask_other(struct exec *x, struct party *p, struct slice body)
     struct locking *l = p->locking;
     const struct link *link = links_to(x->worker->links, p->member);
     struct call_options o = {.kind = PEER_LOCK,
+                             .has_locks = (locking_without_own(x) & PEER_LOCK_GIVEN_UP) != 0,
+                             .lock = locking_without_own(x),
                              .max_wait_ms = (uint32_t)lock_max_wait(x).ms,
                              .silence_ms = is_patient(l) ? 0 : (uint32_t)lock_max_silence(x).ms,
                              .done = link_is_up(link) ? on_answered : on_connected,
@@ -316,6 +372,7 @@ static void ask(struct exec *x, struct party *p, bool waits)
 {
     struct out body = {0}, answer = {0};
 
+    p->awaits_intents = needs_intents(p) && p->locking->defers_intents && p->state != PARTY_GRANTED;
     write_share(x, p, waits, &body);
     if (body.failed) {
         set_back(p->locking, NO_LOCKS);
@@ -352,9 +409,35 @@ static void unlock_from(struct worker *w, struct locking *l, unsigned first)
         unlock(w, &l->parties[i]);
 }
 
+/* Rules 4 and 6 of recovery.h. */
+static void leave_rest_to_nodes(struct worker *w, struct locking *l)
+{
+    struct key_locks *locks = w->server->key_locks;
+
+    if (l->is_pipeline || l->has_run_here) {
+        if (l->has_run_here)
+            key_locks_free_keys(locks, l->token);
+        key_locks_commit(locks, l->token);
+        calls_commit(w, l->token);
+    } else {
+        key_locks_seal(locks, l->token, key_locks_look(locks, l->token, 0).place);
+        lock_watch(w);
+    }
+    for (struct party *p = l->parties; p < l->parties + l->parties_len; p++)
+        p->may_have_entry = false;
+    l->is_committed = false;
+}
+
 static void go_on_without_locks(struct worker *w, struct session *s)
 {
-    unlock_from(w, s->locking, 0);
+    struct locking *l = s->locking;
+
+    if (l->is_committed) {
+        s->given_up_token = l->token;
+        s->given_up_until = l->ends;
+        l->is_committed = false;
+    }
+    unlock_from(w, l, 0);
     s->has_locks = s->has_all_locks = false;
 }
 
@@ -438,6 +521,19 @@ static unsigned next_to_ask(const struct locking *l)
                : first_without_lock(l);
 }
 
+/* Returns false if all nodes have their intents. */
+static bool send_intents(struct exec *x, struct locking *l)
+{
+    bool some = false;
+
+    for (struct party *p = l->parties; p < l->parties + l->parties_len && l->setback == NO_SETBACK; p++) {
+        some |= p->awaits_intents;
+        if (p->awaits_intents)
+            ask(x, p, false);
+    }
+    return some;
+}
+
 enum progress { WAITS, HAS_LOCKS, IS_SET_BACK };
 
 static enum progress attempt(struct exec *x, struct locking *l)
@@ -453,6 +549,8 @@ static enum progress attempt(struct exec *x, struct locking *l)
             watch_over_calls(x, l);
         if (l->under_way > 0 && l->setback < KEY_IS_BLOCKED)
             return WAITS;
+        if (first == l->parties_len && send_intents(x, l))
+            continue;
         if (l->setback != NO_SETBACK || first == l->parties_len)
             return l->setback != NO_SETBACK ? IS_SET_BACK : HAS_LOCKS;
         if (l->parties[first].state == PARTY_BUSY)
@@ -498,7 +596,10 @@ static bool tries_again(struct exec *x, struct locking *l)
     switch (l->setback) {
     case NEEDS_OTHER_NODES: l->again = x->steady; return !is_overdue;
     case IS_TOO_EARLY: l->again = after(x->steady, (span){1}); return !is_overdue;
-    case TOO_SLOW: l->slow_attempts += !l->has_queued; return !l->is_pipeline && !is_overdue;
+    case TOO_SLOW:
+        l->slow_attempts += !l->has_queued;
+        l->lacks_intents |= l->slow_attempts > DOUBLINGS_MAX; /* they may be too long for the link */
+        return !l->is_pipeline && !is_overdue;
     case NODE_IS_PAUSED: l->began = x->steady; return !l->is_pipeline;
     case SLOTS_MOVE:
         if (!l->is_pipeline && may_wait_for_slots(x, l))
@@ -671,6 +772,17 @@ bool locking_try_here(struct exec *x, const struct entry *e)
 
 /* ---- while the requests are executed ---- */
 
+/* All requests of the span have their replies. */
+static void finish(struct worker *w, struct session *s)
+{
+    struct locking *l = s->locking;
+
+    if (l->is_committed && (l->has_failure || !(l->is_pipeline || l->has_run_here)))
+        leave_rest_to_nodes(w, l);
+    l->is_committed = false;
+    locking_end(w, s);
+}
+
 bool locking_resume(struct exec *x, const struct entry *e)
 {
     struct session *s = x->session;
@@ -678,14 +790,21 @@ bool locking_resume(struct exec *x, const struct entry *e)
     if (s->locking != NULL && s->locking->step != HAS_ENDED_ATTEMPTS && !locking_acquire(x))
         return false;
     if (s->locking != NULL && queue_place(s, e->end) > s->locking->ends)
-        locking_end(x->worker, s);
+        finish(x->worker, s);
     if (s->has_locks && !is_before(x->steady, s->locking->until))
         go_on_without_locks(x->worker, s); /* other spans may have them by now */
     if (s->has_locks && s->locking->is_pipeline && s->queue == NULL && s->gather == NULL &&
         lock_outage_has_gaps(x->worker->routes.routes, s->locking))
         locking_end(x->worker, s);
+    if (s->locking != NULL)
+        s->locking->turns_until = queue_place(s, e->end);
     look_at_routes(x, s);
     return true;
+}
+
+void locking_note_ran_ahead(struct session *s, const struct entry *e)
+{
+    s->locking->ran_ahead_until = queue_place(s, e->end);
 }
 
 uint64_t locking_ends(const struct session *s)
@@ -718,8 +837,10 @@ static void wait_for_client(struct worker *w, struct locking *l)
 
 void locking_pause(struct worker *w, struct session *s, bool is_done)
 {
+    if (s->parked == PARK_CALL || (s->parked != PARK_NOT && s->gather != NULL))
+        s->locking->turns_until = s->position;
     if (is_done)
-        locking_end(w, s);
+        finish(w, s);
     else if (s->has_locks && waits_for_load(s))
         go_on_without_locks(w, s);
     else if (s->has_locks && s->parked == PARK_NOT)
@@ -732,12 +853,14 @@ void locking_end(struct worker *w, struct session *s)
 
     if (l == NULL)
         return;
-    unlock_from(w, l, 0);
+    if (l->is_committed && !l->is_pipeline)
+        leave_rest_to_nodes(w, l);
+    go_on_without_locks(w, s);
     CHECK(l->under_way == 0);
     s->locking = NULL;
-    s->has_locks = s->has_all_locks = false;
     s->holding &= ~(unsigned)HOLDS_LOCKS;
     out_free(&l->keys);
+    out_free(&l->pieces);
     out_free(&l->borrowers);
     out_free(&l->omitted);
     out_free(&l->refusal);
@@ -745,8 +868,27 @@ void locking_end(struct worker *w, struct session *s)
     free(l);
 }
 
+void locking_abandon(struct worker *w, struct session *s)
+{
+    struct locking *l = s->locking;
+
+    if (l != NULL && l->is_committed && l->is_pipeline) {
+        l->is_abandoned = true;
+        for (struct party *p = l->parties; p < l->parties + l->parties_len; p++) {
+            if (p->member == ROUTE_HERE && key_locks_have(w->server->key_locks, span_id(l->token)))
+                ask(&w->exec, p, false);
+        }
+        leave_rest_to_nodes(w, l);
+    }
+    locking_end(w, s);
+}
+
+/* Like its frames, the intents do not count for a client. They copy requests that do. */
 size_t locking_holds(const struct session *s, size_t *blobs)
 {
+    const struct locking *l = s->locking;
+
     (void)blobs;
-    return sizeof *s->locking + s->locking->keys.cap + s->locking->parties_len * sizeof(struct party);
+    return sizeof *l + (l->keys.failed ? 0 : l->keys.len - l->intents_bytes) +
+           l->parties_len * sizeof(struct party);
 }

@@ -4,7 +4,8 @@
  * client's node is its *coordinator*. It locks the keys at all their nodes (lock_share.h). Then the requests
  * are executed in the usual way, at all nodes at once, and their frames say that they have the locks. When
  * all are answered, the coordinator unlocks the keys. Other clients wait meanwhile (lock_waits.h), so they
- * cannot see in which order the nodes have worked.
+ * cannot see in which order the nodes have worked. If the coordinator fails, the other nodes complete its
+ * writes (recovery.h).
  *
  * Rules:
  * 1. The coordinator first tries all nodes at once. If one is busy, it waits there, and keeps only the locks
@@ -68,8 +69,22 @@ bool locking_try_here(struct exec *x, const struct entry *e);
 
 /* Returns the token of the current request's locks, or 0. */
 uint64_t locking_token(const struct exec *x);
-/* With exec_has_locks(): returns enum peer_lock for a frame that may be executed until this time. */
+/* With session->has_locks: returns enum peer_lock for a frame that may be executed until this time. */
 uint64_t locking_for_frame(const struct exec *x, instant deadline);
+/* The same if the session has no locks of its own. Returns 0 for most requests. */
+static inline uint64_t locking_without_own(const struct exec *x)
+{
+    if (x->session->position < x->session->given_up_until)
+        return x->session->given_up_token | PEER_LOCK_GIVEN_UP;
+    return x->asked != NULL ? x->asked->lock : 0;
+}
+/* Call it if a request gets an error because a node has not answered. Returns true if that node may still
+ * execute it, by rule 4 of recovery.h. */
+bool locking_note_failure(struct session *s);
+/* Call it before this node executes its share. Returns false if rule 6 of recovery.h forbids that. */
+bool locking_runs_here(struct session *s, bool is_confirmed);
+/* Returns true if the session has locks that no node can have ended yet. */
+bool locking_surely_lasts(const struct exec *x);
 /* Returns true for a single read that has to begin again if a node refuses its part. */
 bool locking_may_restart(const struct exec *x);
 /* For such a read, without its gather: gets new locks. Returns false if it waits. */
@@ -85,6 +100,8 @@ bool locking_may_repeat(const struct worker *w, const struct session *s, const s
 
 /* Call it before each request. Ends the span if the request is behind it. Returns false if it waits. */
 bool locking_resume(struct exec *x, const struct entry *e);
+/* Call it if this node has executed a request of the span before its turn. */
+void locking_note_ran_ahead(struct session *s, const struct entry *e);
 /* Returns where the span ends, counted like session->position. */
 uint64_t locking_ends(const struct session *s);
 /* Returns true if the session has a span of a single request. */
@@ -95,6 +112,8 @@ bool locking_has_hidden_key(const struct session *s);
  * is answered. */
 void locking_pause(struct worker *w, struct session *s, bool is_done);
 void locking_end(struct worker *w, struct session *s);
+/* The same if the client is gone. */
+void locking_abandon(struct worker *w, struct session *s);
 size_t locking_holds(const struct session *s, size_t *blobs);
 
 #endif

@@ -2,7 +2,7 @@
 #ifndef CORRAL_LOCKING_INSIDE_H
 #define CORRAL_LOCKING_INSIDE_H
 
-#include "protocol/key_names.h"
+#include "server/base/check.h"
 #include "server/nodes/control/routes.h"
 #include "server/nodes/remote/locks/lock_share.h"
 #include "server/nodes/remote/locks/locking.h"
@@ -38,14 +38,28 @@ struct party {
     enum setback setback;
     bool gets_all_keys;
     bool may_have_entry;
+    bool awaits_intents; /* its last LOCK has left them out */
     struct call *call;
+};
+
+struct span_piece {
+    uint64_t ends;
+    size_t keys_end;
 };
 
 struct locking {
     struct session *session;
     enum { BEGINS_ATTEMPT, ACQUIRES, HAS_ENDED_ATTEMPTS } step;
     bool is_pipeline, was_fresh, writes, only_here, has_borrowed_key, has_hidden_key;
+    bool lacks_intents; /* of some write. These three are for recovery.h */
+    bool is_committed;  /* a frame has said so */
+    bool has_failure;   /* a request has got no answer */
+    /* Only for a pipeline. This node executes its own requests in their order: at their turn, or ahead of it.
+     */
+    uint64_t turns_until, ran_ahead_until;
+    bool is_abandoned;
     /* Only for a single request: */
+    bool has_run_here; /* this node has begun its share */
     bool is_transaction, only_deletes;
     bool may_miss;          /* its reply can report any key as missing */
     bool validates_itself;  /* it is a snapshot */
@@ -57,13 +71,18 @@ struct locking {
 
     uint64_t ends, ends_if_borrowed; /* the latter is 0 while there is no request that needs homes */
     struct out keys;                 /* each with its slot, and then as in a LOCK */
-    struct out borrowers;            /* the marks of the nodes that have to get all keys */
-    struct out omitted;              /* the marks of the nodes that a read leaves out */
-    struct out refusal;              /* with NODE_REFUSES: the error */
+    struct out pieces;    /* a struct span_piece for each request or transaction, from the first write on */
+    struct out borrowers; /* the marks of the nodes that have to get all keys */
+    struct out omitted;   /* the marks of the nodes that a read leaves out */
+    struct out refusal;   /* with NODE_REFUSES: the error */
     instant began, again;
     instant moves_since;  /* ms 0: the last attempt has met no moving slot */
     instant outage_since; /* ms 0: no attempt has met an unavailable node */
     unsigned slow_attempts;
+    size_t intents_bytes; /* in `keys` */
+    /* Long intents are not sent with each attempt. If a LOCK was in vain, they wait until all nodes have
+     * granted their locks. */
+    bool defers_intents;
     /* The current attempt: */
     uint64_t own_mark, token, version;
     instant locks_since; /* when it began to collect the locks that it has */
@@ -75,15 +94,20 @@ struct locking {
     struct party *parties; /* in the order of their ids */
 };
 
-/* Returns the home of the next key, and cuts off what a LOCK says about it. */
-static inline uint16_t cut_key(const struct routes *routes, struct slice *keys, struct slice *record)
+/* Cuts off the next key, and returns its home. */
+static inline uint16_t cut_key(const struct routes *routes, struct slice *keys, struct share_key *key)
 {
     unsigned slot = (unsigned)number_get(keys->data, SLOT_BYTES);
-    size_t name_len = number_get(keys->data + SLOT_BYTES + SHARE_KEY_HEAD + 1, 2);
 
-    *record = (struct slice){keys->data + SLOT_BYTES, SHARE_KEY_HEAD + KEY_NAME_HEAD + name_len};
-    *keys = (struct slice){record->data + record->len, keys->len - SLOT_BYTES - record->len};
+    *keys = (struct slice){keys->data + SLOT_BYTES, keys->len - SLOT_BYTES};
+    CHECK(share_key_cut(keys, key));
     return routes_holder(routes, slot);
+}
+
+/* If a span ends early because of a borrowed key, its intents would reach too far. */
+static inline bool has_intents(const struct locking *l)
+{
+    return l->writes && !l->lacks_intents && !(l->has_borrowed_key && l->ends_if_borrowed != 0);
 }
 
 static inline bool has_mark(const struct out *marks, uint64_t mark)

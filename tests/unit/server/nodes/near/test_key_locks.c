@@ -109,9 +109,19 @@ static enum span_verdict judge(void *arg, const struct old_span *s)
     return *(const enum span_verdict *)arg;
 }
 
+static struct intents *recovered;
+
+static bool recover(void *arg, const struct old_span *s, struct intents *intents)
+{
+    (void)arg;
+    (void)s;
+    recovered = intents;
+    return true;
+}
+
 static unsigned sweep(int64_t ms, enum span_verdict verdict)
 {
-    return key_locks_sweep(locks, after(start, (span){ms}), judge, &verdict);
+    return key_locks_sweep(locks, after(start, (span){ms}), &(struct span_judge){judge, recover, &verdict});
 }
 
 static void spans_overtake_a_script_behind_a_stuck_span(void **state)
