@@ -11,6 +11,7 @@
 #include "server/net/group_io.h"
 #include "server/net/overload.h"
 #include "server/pack/pack_buffer.h"
+#include "server/pack/sample.h"
 
 #ifdef CORRAL_JEMALLOC
 #include <jemalloc/jemalloc.h>
@@ -158,6 +159,11 @@ uint64_t server_rss(void)
 static uint64_t minus(uint64_t a, uint64_t b)
 {
     return a > b ? a - b : 0;
+}
+
+static uint64_t larger(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
 }
 
 static void charge_store(struct server *server, uint64_t other)
@@ -340,22 +346,17 @@ static uint64_t resident_rounding(const struct store_stats *stats, uint64_t othe
 {
     enum { INERTIA = 2 }; /* free pages come and go, so a single measurement counts only half */
     static _Atomic uint64_t counted;
-    uint64_t most = blob_bytes_rounding(), resident, of_files, unknown;
+    uint64_t most = blob_bytes_rounding(), samples = samples_bytes(), resident, of_files, unknown;
 
     if (most > (stats->blob_bytes + stats->plain_copies_bytes) / 4)
         most = (stats->blob_bytes + stats->plain_copies_bytes) / 4;
     if (most < MEMORY_TELL_BYTES || !look_at_process(&resident, &of_files))
         return 0;
-    unknown = minus(resident, of_files + stats->memory_bytes + other);
+    unknown = minus(resident, of_files + stats->memory_bytes + other + larger(samples, samples_bytes()));
     unknown = (atomic_load_explicit(&counted, memory_order_relaxed) * (INERTIA - 1) + unknown) / INERTIA;
     unknown = unknown < most ? unknown : most;
     atomic_store_explicit(&counted, unknown, memory_order_relaxed);
     return unknown;
-}
-
-static uint64_t larger(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
 }
 
 static struct {

@@ -1,5 +1,6 @@
 #include "server/pack/sample.h"
 
+#include <stdatomic.h>
 #include <string.h>
 #include <sys/mman.h>
 
@@ -10,13 +11,15 @@ enum {
 };
 
 struct sample {
-    size_t len;
+    size_t len, touched; /* of `bytes` */
     unsigned count;
     size_t sizes[SAMPLE_VALUES];
     size_t whole_sizes[SAMPLE_VALUES]; /* before the values were cut */
     const struct dictionary *now[SAMPLE_VALUES];
     uint8_t bytes[BYTES]; /* all values, one after the other */
 };
+
+static _Atomic uint64_t all_touched;
 
 /* malloc() would count all bytes as used, and a small node would evict items for them. Most samples need only
  * a part of them. */
@@ -34,9 +37,19 @@ void sample_clear(struct sample *s)
 
 void sample_free(struct sample **sample)
 {
-    if (*sample != NULL)
-        munmap(*sample, sizeof **sample);
+    size_t touched;
+
+    if (*sample == NULL)
+        return;
+    touched = (*sample)->touched;
+    munmap(*sample, sizeof **sample);
+    all_touched -= touched;
     *sample = NULL;
+}
+
+uint64_t samples_bytes(void)
+{
+    return all_touched;
 }
 
 void sample_add(struct sample *s, struct slice value, const struct dictionary *now)
@@ -48,6 +61,10 @@ void sample_add(struct sample *s, struct slice value, const struct dictionary *n
         value.data += s->count % (value.len / PIECE_MAX) * PIECE_MAX;
     if (value.len > PIECE_MAX)
         value.len = PIECE_MAX;
+    if (s->len + value.len > s->touched) {
+        all_touched += s->len + value.len - s->touched;
+        s->touched = s->len + value.len;
+    }
     memcpy(s->bytes + s->len, value.data, value.len);
     s->len += value.len;
     s->now[s->count] = now;

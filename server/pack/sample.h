@@ -13,6 +13,8 @@ enum {
 struct sample;
 struct sample *sample_new(void); /* returns NULL if there is not enough memory */
 void sample_free(struct sample **sample);
+/* Returns the memory that all samples of the process use. It is free again soon, so it costs no items. */
+uint64_t samples_bytes(void);
 void sample_clear(struct sample *sample);
 /* Adds a value, if it has the right length and there is room. `now` is the dictionary that packs such a value
  * now, or NULL. */
