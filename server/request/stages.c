@@ -139,6 +139,7 @@ static void refused(const struct passage *p)
     struct session *s = p->x->session;
 
     s->refused = queue_place(s, p->e->end);
+    locking_note_refusal(s);
     request_ends(p->x->worker, s, ENDS_REFUSED);
 }
 
@@ -188,7 +189,8 @@ static enum verdict refuse_busy(struct passage *p)
     if ((c != NULL && (command_flags(c, &p->e->request) & CMD_WHEN_BUSY)) || elsewhere == ELSEWHERE_WAITS ||
         elsewhere == ELSEWHERE_BEGUN)
         return GO_ON;
-    if (elsewhere == ELSEWHERE_PARTLY &&
+    if ((elsewhere == ELSEWHERE_PARTLY ||
+         (x->asked != NULL && x->asked->is_running && x->asked->frees_keys)) &&
         exec_park_early(x, (span){0}, after(x->steady, (span){LOOK_MS}), "a-script"))
         return DONE;
     if (c != NULL && (p->modes & SERVER_CLUSTER))

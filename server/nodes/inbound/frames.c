@@ -828,7 +828,7 @@ static enum dispatch_status serve_again(struct worker *w, struct conn *c, struct
     remote->asked.status = PEER_OK;
     enter(w, &c->session);
     declare(x, &b->entries[0]);
-    lock_share_resume(w, &remote->asked);
+    lock_share_resume(x, &remote->asked, &b->entries[0]);
     /* no other request uses this session afterwards */
     (void)answer(w, inbound, &b->entries[0], &remote->asked);
     if ((is_void = c->session.parked == PARK_NOT && batch_is_void(w, true))) {

@@ -2,7 +2,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <sys/param.h>
 #include <sys/random.h>
 
 #include <utlist.h>
@@ -14,6 +13,7 @@
 #include "server/base/table.h"
 
 enum {
+    WAYS = 16,
     SWEEP_MS = 10,
     ASK_AGAIN_MS = 100,
     SUSPICIOUS_MS = 2 * KEY_LOCKS_LOOK_MS, /* most locks end much earlier */
@@ -55,8 +55,7 @@ struct key_locks {
     instant closed_from, closed_until, swept;
     void (*wake)(void *arg, uint64_t waiter);
     void *wake_arg;
-    size_t commits_len;
-    uint64_t commits[KEY_LOCKS_COMMITS]; /* a ring with the tokens of rule 5 */
+    uint64_t commits[KEY_LOCKS_COMMITS / WAYS][WAYS]; /* the tokens of rule 5, with the latest one first */
 };
 
 struct key_locks *key_locks_new(void (*wake)(void *arg, uint64_t waiter), void *arg)
@@ -411,19 +410,28 @@ void key_locks_free_keys(struct key_locks *l, uint64_t token)
 
 /* ---- sealed spans ---- */
 
-static bool is_remembered(const struct key_locks *l, uint64_t token)
+static uint64_t *set_of(struct key_locks *l, uint64_t token)
 {
-    for (size_t i = 0; i < MIN(l->commits_len, KEY_LOCKS_COMMITS); i++) {
-        if (l->commits[i] == token)
-            return true;
-    }
-    return false;
+    return l->commits[token % (KEY_LOCKS_COMMITS / WAYS)];
+}
+
+static bool is_remembered(struct key_locks *l, uint64_t token)
+{
+    size_t i = 0;
+
+    while (i < WAYS && set_of(l, token)[i] != token)
+        i++;
+    return i < WAYS;
 }
 
 static void remember(struct key_locks *l, uint64_t token)
 {
-    if (!is_remembered(l, token))
-        l->commits[l->commits_len++ % KEY_LOCKS_COMMITS] = token;
+    uint64_t *set = set_of(l, token);
+
+    if (is_remembered(l, token))
+        return;
+    memmove(set + 1, set, (WAYS - 1) * sizeof *set);
+    set[0] = token;
 }
 
 /* Returns false if the span has ended, because it has nothing to recover. */

@@ -14,8 +14,8 @@
  * 3. An entry that waits expires. What becomes of a span's locks is up to the caller of key_locks_sweep().
  * 4. Nothing queues up behind a *blocked* span, which waits for a failed node. Otherwise, it would hold up
  *    the other keys of those requests, too.
- * 5. Once a span is both *sealed* and *committed* (remote/locks/recovery.h), only its recovery ends it. The
- *    table remembers the last KEY_LOCKS_COMMITS such spans.
+ * 5. Once a span is both *sealed* and *committed* (remote/locks/recovery.h), only its recovery or
+ *    KEY_LOCKS_SEALED_MS ends it. The table remembers about the last KEY_LOCKS_COMMITS such spans.
  *
  * Any thread may call these functions. Times are those of the steady clock. */
 #ifndef CORRAL_KEY_LOCKS_H

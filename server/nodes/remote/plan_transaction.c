@@ -167,8 +167,8 @@ static bool writes(const struct queued *q)
 }
 
 /* Returns true if each node should execute its part, although the joint node could execute the whole. This
- * takes less time and spreads the load, but a failure may leave it half done. A key with a rule
- * of herd-protect is a copy, so it stays at its node, too. */
+ * takes less time and spreads the load, but the replicas of two nodes are not updated together. A key with a
+ * rule of herd-protect is a copy, so it stays at its node, too. */
 static bool prefers_split(const struct exec *x, const struct transaction *t)
 {
     int how = option_live(x->options, cluster_transactions);

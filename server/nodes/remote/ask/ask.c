@@ -245,7 +245,7 @@ struct call_options ask_options(const struct exec *x, struct ask *a, enum peer_k
                              .dialect = call_dialect(s),
                              .db = (uint8_t)s->db,
                              .flags = (s->modes & SESSION_NO_TOUCH ? PEER_NO_TOUCH : 0) | tracked_flags(x, s),
-                             .has_locks = exec_has_locks(x) || lock != 0,
+                             .has_locks = exec_has_locks(x) || (lock != 0 && delete_guard_of(x) == NULL),
                              .lock = lock,
                              .max_wait_ms = left > 0 ? (uint32_t)left : 1,
                              .through = a->through,

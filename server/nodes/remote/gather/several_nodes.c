@@ -212,7 +212,8 @@ static bool ask(struct exec *x, struct gather *g, const struct command *command,
 
 /* ---- merging the replies ---- */
 
-/* While a node has its locks, it only refuses a repeated share if it has got the first one. */
+/* An error confirms a share, too, if this was repeated while its node still had the locks. The node then
+ * refuses it because it has got the first one. */
 void several_nodes_decide_own_share(struct exec *x, struct gather *g)
 {
     bool is_confirmed = false;

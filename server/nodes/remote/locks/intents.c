@@ -54,8 +54,8 @@ static uint64_t digest_of(const struct command *c, const struct request *piece)
     return digest;
 }
 
-/* Outside of its transaction, BLPOP would wait, and RENAME could not take the detour. And the pieces of a
- * refused request would be accepted. */
+/* Outside of its transaction, BLPOP would wait, and RENAME could not take the detour. And if an MSET is
+ * refused for a key or value that is too long, its other pieces must not be executed. */
 bool intents_can_replace(struct exec *x, const struct command *c, const struct request *rq)
 {
     struct key_words keys;
@@ -116,11 +116,6 @@ void intents_digest(const struct command *c, const struct request *rq, struct ou
 
 /* ---- which intents are left ---- */
 
-static uint8_t *flags_of(struct intents *all, const struct share_key *k)
-{
-    return all->bytes + (k->bytes.data - all->bytes);
-}
-
 static bool is_here(struct worker *w, const struct share_key *k)
 {
     return keys_holder(w, k->db, k->name) == ROUTE_HERE;
@@ -139,7 +134,7 @@ struct intents *intents_new(struct worker *w, struct slice keys, size_t count)
     *all = (struct intents){.keys_len = keys.len, .digests_max = digests_max};
     keys.data = memcpy(all->bytes, keys.data, keys.len);
     while (joint.away + joint.guests > 0 && share_key_cut(&keys, &k))
-        *flags_of(all, &k) =
+        *intents_flags(all, &k) =
             is_here(w, &k) ? k.flags | LOCK_KEY_IS_LEFT : k.flags & (uint8_t)~LOCK_KEY_IS_LEFT;
     return all;
 }
@@ -216,7 +211,7 @@ bool intents_strike_off(struct worker *w, struct intents *all)
     for (struct slice keys = {all->bytes, all->keys_len}; share_key_cut(&keys, &k);) {
         c = find_count(&counts, XXH3_64bits(k.name.data, k.name.len));
         if (k.intent.len == 0 || (c != NULL && all->keys_len - keys.len <= c->value) || !is_here(w, &k))
-            *flags_of(all, &k) &= (uint8_t)~LOCK_KEY_IS_LEFT;
+            *intents_flags(all, &k) &= (uint8_t)~LOCK_KEY_IS_LEFT;
     }
     HASH_CLEAR(hh, counts.table);
     free(room);

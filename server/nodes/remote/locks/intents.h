@@ -34,6 +34,11 @@ enum intent_result intents_put(struct exec *x, const struct command *command, co
 
 /* Copies the keys of a LOCK, of which `count` have an intent. Returns NULL if memory is short. */
 struct intents *intents_new(struct worker *w, struct slice keys, size_t count);
+/* Returns the flags of one of their keys. */
+static inline uint8_t *intents_flags(struct intents *intents, const struct share_key *key)
+{
+    return intents->bytes + (key->bytes.data - intents->bytes);
+}
 /* Appends the digests of a request's intents. */
 void intents_digest(const struct command *command, const struct request *rq, struct out *digests);
 enum intents_state {

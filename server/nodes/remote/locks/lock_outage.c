@@ -229,7 +229,15 @@ bool locking_may_repeat(const struct worker *w, const struct session *s, const s
 
 bool locking_note_failure(struct session *s)
 {
-    return s->locking != NULL && (s->locking->has_failure = s->locking->is_committed);
+    if (s->locking != NULL && s->locking->is_committed)
+        return s->locking->has_failure = true;
+    return s->position < s->given_up_until;
+}
+
+void locking_note_refusal(struct session *s)
+{
+    if (s->locking != NULL)
+        s->locking->has_refusal = s->locking->is_pipeline;
 }
 
 /* Deletes of cache keys never wait for a failed node. And a share with borrowed keys may fail in part. */
@@ -239,7 +247,7 @@ bool locking_runs_here(struct session *s, bool is_confirmed)
 
     if (l == NULL || !l->is_committed || l->is_pipeline)
         return true;
-    return l->has_run_here |= is_confirmed || !l->unlocks_early;
+    return l->runs_here |= is_confirmed || !l->unlocks_early;
 }
 
 bool locking_surely_lasts(const struct exec *x)

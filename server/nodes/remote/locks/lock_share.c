@@ -10,6 +10,7 @@
 #include "server/core/pause.h"
 #include "server/core/scripts.h"
 #include "server/nodes/near/key_locks.h"
+#include "server/nodes/remote/ask/forward.h"
 #include "server/nodes/remote/ask/key_places.h"
 #include "server/nodes/remote/link/detour.h"
 #include "server/nodes/remote/link/link.h"
@@ -352,16 +353,20 @@ bool lock_share_admits(struct exec *x, struct asked *asked, const struct entry *
         asked->lacks_lock = !may_run_without_locks(x->worker, asked);
     else if (asked->lock != 0 && !is_passed_on(x, h, e))
         asked->lacks_lock = !may_run_with_locks(x->worker, asked);
-    else
-        lock_share_resume(x->worker, asked);
+    else if (asked->lock != 0)
+        (void)look_at_locks(x->worker, asked, 0);
     return !asked->lacks_lock ||
            (h->kind != PEER_BUNDLE && (asked->lock & PEER_LOCK_TERMS) != PEER_LOCK_RESTARTS);
 }
 
-void lock_share_resume(struct worker *w, struct asked *asked)
+/* The frame may have waited for a key that had no holder. */
+void lock_share_resume(struct exec *x, struct asked *asked, const struct entry *e)
 {
-    if (asked->lock != 0 && asked->header.has_locks)
-        (void)look_at_locks(w, asked, 0);
+    if ((asked->lock & PEER_LOCK_COMMITS) && !asked->is_running && !is_passed_on(x, &asked->header, e) &&
+        x->session->gather == NULL && forward_progress(x, e) == ELSEWHERE_NOT)
+        asked->lacks_lock = !may_run_with_locks(x->worker, asked);
+    else if (asked->lock != 0 && asked->header.has_locks)
+        (void)look_at_locks(x->worker, asked, 0);
 }
 
 void lock_share_note(const struct asked *asked, const struct command *c, const struct request *rq,

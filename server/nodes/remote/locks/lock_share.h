@@ -54,7 +54,7 @@ void lock_share_lose_link(struct worker *w, const struct session *link);
  * false if it lacks them, and so counts as late. The requests of a bundle then come again by themselves. */
 bool lock_share_admits(struct exec *x, struct asked *asked, const struct entry *e);
 /* Call it when the frame has waited. It is executed even if its locks have ended meanwhile. */
-void lock_share_resume(struct worker *w, struct asked *asked);
+void lock_share_resume(struct exec *x, struct asked *asked, const struct entry *e);
 /* Call it for each request of the frame that has been executed. */
 void lock_share_note(const struct asked *asked, const struct command *command, const struct request *rq,
                      struct out *digests);

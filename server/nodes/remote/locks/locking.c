@@ -414,8 +414,8 @@ static void leave_rest_to_nodes(struct worker *w, struct locking *l)
 {
     struct key_locks *locks = w->server->key_locks;
 
-    if (l->is_pipeline || l->has_run_here) {
-        if (l->has_run_here)
+    if (l->is_pipeline || l->runs_here) {
+        if (l->runs_here && !l->waits_here)
             key_locks_free_keys(locks, l->token);
         key_locks_commit(locks, l->token);
         calls_commit(w, l->token);
@@ -777,7 +777,8 @@ static void finish(struct worker *w, struct session *s)
 {
     struct locking *l = s->locking;
 
-    if (l->is_committed && (l->has_failure || !(l->is_pipeline || l->has_run_here)))
+    l->waits_here = false;
+    if (l->is_committed && !l->has_refusal && (l->has_failure || !(l->is_pipeline || l->runs_here)))
         leave_rest_to_nodes(w, l);
     l->is_committed = false;
     locking_end(w, s);
@@ -796,8 +797,10 @@ bool locking_resume(struct exec *x, const struct entry *e)
     if (s->has_locks && s->locking->is_pipeline && s->queue == NULL && s->gather == NULL &&
         lock_outage_has_gaps(x->worker->routes.routes, s->locking))
         locking_end(x->worker, s);
-    if (s->locking != NULL)
+    if (s->locking != NULL) {
         s->locking->turns_until = queue_place(s, e->end);
+        s->locking->waits_here = false;
+    }
     look_at_routes(x, s);
     return true;
 }
@@ -839,6 +842,7 @@ void locking_pause(struct worker *w, struct session *s, bool is_done)
 {
     if (s->parked == PARK_CALL || (s->parked != PARK_NOT && s->gather != NULL))
         s->locking->turns_until = s->position;
+    s->locking->waits_here = s->parked != PARK_NOT;
     if (is_done)
         finish(w, s);
     else if (s->has_locks && waits_for_load(s))
@@ -872,7 +876,7 @@ void locking_abandon(struct worker *w, struct session *s)
 {
     struct locking *l = s->locking;
 
-    if (l != NULL && l->is_committed && l->is_pipeline) {
+    if (l != NULL && l->is_committed && l->is_pipeline && !l->has_refusal) {
         l->is_abandoned = true;
         for (struct party *p = l->parties; p < l->parties + l->parties_len; p++) {
             if (p->member == ROUTE_HERE && key_locks_have(w->server->key_locks, span_id(l->token)))

@@ -79,8 +79,10 @@ static inline uint64_t locking_without_own(const struct exec *x)
     return x->asked != NULL ? x->asked->lock : 0;
 }
 /* Call it if a request gets an error because a node has not answered. Returns true if that node may still
- * execute it, by rule 4 of recovery.h. */
+ * execute it, by rules 4 and 5 of recovery.h. */
 bool locking_note_failure(struct session *s);
+/* Call it if this node refuses a request, for example with BUSY. */
+void locking_note_refusal(struct session *s);
 /* Call it before this node executes its share. Returns false if rule 6 of recovery.h forbids that. */
 bool locking_runs_here(struct session *s, bool is_confirmed);
 /* Returns true if the session has locks that no node can have ended yet. */

@@ -51,15 +51,17 @@ struct locking {
     struct session *session;
     enum { BEGINS_ATTEMPT, ACQUIRES, HAS_ENDED_ATTEMPTS } step;
     bool is_pipeline, was_fresh, writes, only_here, has_borrowed_key, has_hidden_key;
-    bool lacks_intents; /* of some write. These three are for recovery.h */
+    bool lacks_intents; /* of some write. These four are for recovery.h */
     bool is_committed;  /* a frame has said so */
     bool has_failure;   /* a request has got no answer */
+    bool is_abandoned;  /* its client is gone */
     /* Only for a pipeline. This node executes its own requests in their order: at their turn, or ahead of it.
      */
     uint64_t turns_until, ran_ahead_until;
-    bool is_abandoned;
+    bool has_refusal; /* so the remaining intents must not be executed */
     /* Only for a single request: */
-    bool has_run_here; /* this node has begun its share */
+    bool runs_here;  /* this node has decided to execute its share, ... */
+    bool waits_here; /* ... but the request still waits */
     bool is_transaction, only_deletes;
     bool may_miss;          /* its reply can report any key as missing */
     bool validates_itself;  /* it is a snapshot */

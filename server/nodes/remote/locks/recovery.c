@@ -22,12 +22,16 @@ struct recovery {
     bool has_ended;
     instant again;
     /* The last round of questions: */
-    bool has_asked, has_yes, has_relay;
+    bool has_asked, has_yes, has_relay, is_alone;
     unsigned questions, missing_answers; /* the former are under way */
     struct node_id relay;                /* a node that has answered */
     /* The intents: */
-    struct slice left, behind_requests; /* with and without those that were sent last */
-    unsigned requests;                  /* that are under way */
+    struct slice left; /* from the first one that is not done */
+    unsigned requests; /* that are under way */
+    struct redone {
+        struct recovery *recovery;
+        uint8_t *flags; /* of its key */
+    } redone[REDONE_AT_ONCE];
     size_t nodes_len;
     uint64_t nodes[];
 };
@@ -70,7 +74,8 @@ static void on_vote(void *arg, struct call *call, const struct call_answer *answ
         return;
     r->has_yes |= answer->bytes.data[0] == SPAN_IS_COMMITTED;
     r->missing_answers -= has_to_answer(r, &call->link->node);
-    r->relay = call->link->node;
+    if (!r->has_relay || node_id_mark(&r->relay) == r->coordinator) /* its link to this node may be broken */
+        r->relay = call->link->node;
     r->has_relay = true;
 }
 
@@ -80,7 +85,7 @@ static void ask_all(struct recovery *r)
     struct worker *w = r->worker;
     const struct routes *routes = w->routes.routes;
 
-    r->has_asked = true;
+    r->has_asked = r->is_alone = true;
     r->missing_answers = 0;
     r->again = after(w->steady, (span){AGAIN_MS});
     for (uint16_t i = 0; i < routes->view->member_count; i++) {
@@ -88,6 +93,7 @@ static void ask_all(struct recovery *r)
 
         if (i == routes->self || !view_lives(routes->view, i))
             continue;
+        r->is_alone = false;
         r->missing_answers += has_to_answer(r, node);
         if (has_to_answer(r, node) ||
             (!lock_node_has_failed(&w->exec, node) && link_takes(links_to(w->links, i), PEER_HELD)))
@@ -97,16 +103,17 @@ static void ask_all(struct recovery *r)
 
 /* ---- executing the intents ---- */
 
-/* The requests are only sent again if none of them can have been executed. */
+/* A request is only sent again if it cannot have been executed, and after a new round of questions. */
 static void on_redone(void *arg, struct call *call, const struct call_answer *answer)
 {
-    struct recovery *r = arg;
+    struct redone *redone = arg;
 
     (void)call;
-    if (answer->end != CALL_UNSENT && answer->end != CALL_REFUSED && answer->end != CALL_NOT_MINE)
-        r->left = r->behind_requests;
-    if (--r->requests == 0 && r->left.data != r->behind_requests.data)
-        r->has_relay = false;
+    redone->recovery->requests--;
+    if (answer->end == CALL_UNSENT || answer->end == CALL_REFUSED || answer->end == CALL_NOT_MINE)
+        redone->recovery->has_relay = false;
+    else
+        *redone->flags &= (uint8_t)~LOCK_KEY_IS_LEFT;
 }
 
 /* Only the client's node knew whether a value is the fill for a miss, so each one counts as late. */
@@ -127,8 +134,9 @@ static void redo(struct recovery *r, uint16_t relay, const struct share_key *k)
                              .overfills = true,
                              .asker = INTENT_ASKER,
                              .done = on_redone,
-                             .arg = r};
+                             .arg = &r->redone[r->requests]};
 
+    r->redone[r->requests] = (struct redone){r, intents_flags(r->intents, k)};
     r->requests +=
         (request.len > 0 ? call_message(w, relay, request, &o) : call_begin(w, relay, &delete, &o)) != NULL;
     counter_add(w->exec.counters, locks_redone, 1);
@@ -151,8 +159,7 @@ static void redo_some(struct recovery *r, uint16_t relay)
 {
     struct share_key k;
 
-    r->behind_requests = r->left;
-    while (r->requests < REDONE_AT_ONCE && share_key_cut(&r->behind_requests, &k)) {
+    for (struct slice rest = r->left; r->requests < REDONE_AT_ONCE && share_key_cut(&rest, &k);) {
         if (k.flags & LOCK_KEY_IS_LEFT)
             redo(r, relay, &k);
     }
@@ -180,7 +187,7 @@ static bool go_on(struct recovery *r)
     r->version = w->routes.routes->version;
     if (r->validity == INTENTS_UNSERVED && state.is_committed)
         return true;
-    if (r->validity == INTENTS_VOID || (state.is_committed && !has_work(r))) {
+    if (r->validity == INTENTS_VOID || r->is_alone || (state.is_committed && !has_work(r))) {
         key_locks_end_recovery(locks, r->token);
         return false;
     }

@@ -13,7 +13,7 @@
  *    it tells all nodes that the span is committed. Its errors say that the outcome is unknown.
  * 5. If the coordinator returns the locks before the span's end, its remaining frames name the span
  *    (PEER_LOCK_GIVEN_UP). A node refuses them if it has sealed the span as committed, and otherwise drops
- *    the intents. So no write is executed twice.
+ *    the intents. So no write is executed twice. Its errors then say that the outcome is unknown.
  * 6. The coordinator executes its share of a single request last, when another node has confirmed its own.
  *    Otherwise it seals its locks, and asks like the others. In a pipeline, it does not wait for this.
  * 7. A node has no link to itself, so its intents take a detour over another node.

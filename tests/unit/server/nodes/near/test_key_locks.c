@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdlib.h>
 
 #include <cmocka.h>
 
@@ -207,6 +208,61 @@ static void a_closed_table_refuses_spans(void **state)
     assert_int_equal(take(1, LOCK_OF_SPAN, KEY, true), LOCK_GRANTED);
 }
 
+static void take_with_intents(uint64_t token)
+{
+    struct intents *intents = calloc(1, sizeof *intents);
+    struct lock_request request = {.id = span_id(token),
+                                   .keys = &(struct locked_key){.hash = KEY, .writes = true},
+                                   .keys_len = 1,
+                                   .coordinator = NODE,
+                                   .lease = {LEASE_MS},
+                                   .intents = &intents};
+
+    recovered = NULL;
+    assert_int_equal(key_locks_take(locks, &request, start), LOCK_GRANTED);
+    assert_null(intents);
+}
+
+static void a_sealed_span_waits_for_its_frames_and_is_remembered(void **state)
+{
+    (void)state;
+    take_with_intents(1);
+    assert_false(key_locks_look(locks, 1, LOOK_RUNS).is_sealed);
+    assert_int_equal(sweep(LEASE_MS, SPAN_HAS_ENDED), 1);
+    assert_null(recovered);
+    assert_true(key_locks_look(locks, 1, LOOK_RUNS).is_sealed);
+    key_locks_leave(locks, 1, (struct slice){0}, true);
+    (void)sweep(2 * LEASE_MS, SPAN_WORKS);
+    assert_non_null(recovered);
+    free(recovered);
+    (void)release(1);
+    assert_true(key_locks_cover(locks, (struct locked_key){.hash = KEY}));
+    key_locks_end_recovery(locks, 1);
+    assert_false(key_locks_some(locks));
+    assert_true(key_locks_look(locks, 1, LOOK_VOTES).is_committed);
+}
+
+static void the_vote_no_is_final(void **state)
+{
+    (void)state;
+    take_with_intents(1);
+    assert_false(key_locks_look(locks, 1, LOOK_VOTES).is_committed);
+    assert_true(key_locks_look(locks, 1, LOOK_RUNS).is_sealed);
+    assert_false(key_locks_look(locks, 1, LOOK_VOTES).is_committed);
+    (void)release(1);
+    assert_false(key_locks_look(locks, 1, 0).exists);
+}
+
+static void a_node_knows_its_own_tokens(void **state)
+{
+    uint64_t token = key_locks_token(locks);
+
+    (void)state;
+    assert_true(key_locks_is_own_token(locks, token));
+    assert_false(key_locks_is_own_token(locks, token - 1));
+    assert_false(key_locks_is_own_token(locks, token + 1));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -220,6 +276,10 @@ int main(void)
         cmocka_unit_test_setup_teardown(nothing_queues_up_behind_a_blocked_span, set_up, tear_down),
         cmocka_unit_test_setup_teardown(only_a_node_of_the_span_may_take_its_key, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_closed_table_refuses_spans, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_sealed_span_waits_for_its_frames_and_is_remembered, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(the_vote_no_is_final, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_node_knows_its_own_tokens, set_up, tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
