@@ -1,4 +1,4 @@
-"""A write has its locks. Then its client is killed, or a link is cut so that a pipeline gets errors. It still reaches all keys."""
+"""A write has its locks. Then its client is killed, or a cut link makes its pipeline fail. It still reaches all keys."""
 from machine import sleep
 from scenarios.common.spans import KINDS, prepare, values, with_locks
 

@@ -48,7 +48,8 @@ def frame_steps(s, k, mistake):
     if frame == "without locks" and mistake == "frames without locks do not name their span":
         yield from [{**done, **increment(s, k)}] if s[("lock", k)] == "ended" else []
     elif frame == "without locks" and not is_remembered(s, k, mistake):
-        yield {**done, **increment(s, k), **({} if mistake == "a frame without locks leaves the intents" else release(s, k, mistake))}
+        released = {} if mistake == "a frame without locks leaves the intents" else release(s, k, mistake)
+        yield {**done, **increment(s, k), **released}
 
 
 def unlock_steps(s, k, mistake):
@@ -90,7 +91,8 @@ def is_wrong(mistake):
     while todo:
         if is_anomaly(state := todo.pop()):
             return True
-        of_nodes = (step for k in NODES for steps in (frame_steps, unlock_steps, recovery_steps) for step in steps(state, k, mistake))
+        kinds = frame_steps, unlock_steps, recovery_steps
+        of_nodes = (step for k in NODES for steps in kinds for step in steps(state, k, mistake))
         for changes in (*coordinator_steps(state, mistake), *of_nodes):
             if (key := frozenset((after := {**state, **changes}).items())) not in seen:
                 seen.add(key)

@@ -390,8 +390,9 @@ void lock_share_leave(struct worker *w, struct asked *asked, struct out *digests
         return;
     if (digests != NULL)
         executed = (struct slice){digests->data, digests->failed ? SIZE_MAX : digests->len};
+    /* With other routes, this node may have got the keys of a failed one, for which it has no intents. */
     key_locks_leave(w->server->key_locks, asked->lock & PEER_LOCK_TOKEN, executed,
-                    option_live(w->exec.options, self_check));
+                    asked->has_all_locks && option_live(w->exec.options, self_check));
     asked->is_running = false;
     if (digests != NULL)
         out_free(digests);
