@@ -211,10 +211,8 @@ static void recovery_free(struct links *links, struct recovery *r)
 
 void recoveries_turn(struct links *links)
 {
-    struct recovery *r, *next;
-
-    LL_FOREACH_SAFE(links->recoveries, r, next)
-    {
+    for (struct recovery *r = links->recoveries, *next; r != NULL; r = next) {
+        next = r->next;
         r->has_ended = r->has_ended || (r->requests == 0 && !go_on(r));
         if (r->has_ended && r->questions == 0)
             recovery_free(links, r);
