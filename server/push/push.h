@@ -63,9 +63,9 @@ struct push {
     /* For a link: its node sends CONFIRM, and how many INVALID frames it was sent. */
     bool confirms;
     uint64_t invalid_frames;
-    bool knows_relay;   /* it was sent RELAYED */
-    UT_hash_handle hh;  /* in its worker's `pushes` */
-    struct push *after; /* the next one in its worker's `left` */
+    enum { RELAY_NONE, RELAY_UNTOLD, RELAY_TOLD } relay; /* see RELAYED in tracking_peers.h */
+    UT_hash_handle hh;                                   /* in its worker's `pushes` */
+    struct push *after;                                  /* the next one in its worker's `left` */
 };
 
 /* Returns the struct push of the session, and creates it if necessary. Returns NULL if memory is short; then

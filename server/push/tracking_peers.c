@@ -82,19 +82,7 @@ static struct tracking_peer *renew_lease(struct worker *w, uint64_t id)
     return NULL;
 }
 
-/* An answer may be half written in the worker's buffer. */
-void nodes_note_relayed(struct push *push)
-{
-    struct conn *link = conn_of(push->session);
-    uint8_t frame[PEER_HEADER];
-
-    push->tracking.passed_on = true;
-    if (!push->confirms || push->knows_relay || conn_push_buffer(link) == NULL)
-        return;
-    push->knows_relay = true;
-    peer_put_header(frame, &(struct peer_header){.kind = PEER_RELAYED}, 0);
-    out_append(&link->pending, frame, sizeof frame);
-}
+static void tell_relayed(struct worker *w, struct push *push);
 
 void nodes_confirm(struct worker *w, struct session *link, uint64_t frames)
 {
@@ -106,8 +94,7 @@ void nodes_confirm(struct worker *w, struct session *link, uint64_t frames)
         return;
     }
     push->confirms = true;
-    if (push->tracking.passed_on)
-        nodes_note_relayed(push);
+    tell_relayed(w, push);
     receipts_release(&p->held, frames);
 }
 
@@ -173,14 +160,13 @@ bool redirect_leases_last(const struct server *server)
     return (until_ms == 0 || clock_steady().ms < until_ms) && !redirects_may_have_dead_source(server);
 }
 
-/* Returns the length of a redirect lease for this peer. A worker raises its time after the stream has
- * delivered its invalidations or was given up, so the stream is looked at last. */
-static span redirect_lease(struct server *server, const struct node_id *peer)
+/* Returns for how long the writers at other nodes wait at least for what this node has to pass on. */
+static span passing_lease(const struct server *server)
 {
     instant now = clock_steady();
     int64_t until_ms = now.ms + RECEIPTS_WAIT_MS;
 
-    if (!tracking_leases_last(server) || !tracking_wide_is_confirmed(server->tracking))
+    if (!tracking_leases_last(server))
         return (span){0};
     for (unsigned i = 0; i < server->workers_len; i++) {
         int64_t awaited_ms = server->workers[i]->inbox.awaited_until_ms;
@@ -188,7 +174,17 @@ static span redirect_lease(struct server *server, const struct node_id *peer)
         if (awaited_ms != 0)
             until_ms = MIN(until_ms, awaited_ms);
     }
-    return (span){MAX(MIN(until_ms - now.ms, peer_streams_max_wait(server, peer, now).ms), 0)};
+    return (span){MAX(until_ms - now.ms, 0)};
+}
+
+/* Returns the length of a redirect lease for this peer. A worker raises its time after the stream has
+ * delivered its invalidations or was given up, so the stream is looked at last. */
+static span redirect_lease(struct server *server, const struct node_id *peer)
+{
+    instant now = clock_steady();
+    int64_t ms = tracking_wide_is_confirmed(server->tracking) ? passing_lease(server).ms : 0;
+
+    return (span){ms > 0 ? MAX(MIN(ms, peer_streams_max_wait(server, peer, now).ms), 0) : 0};
 }
 
 bool tracking_leases_last(const struct server *server)
@@ -203,6 +199,28 @@ bool tracking_leases_last(const struct server *server)
     }
     /* After a freeze, other nodes may have taken over the keys of this one. */
     return !serving_is_over(&server->serving, serving_term(&server->serving));
+}
+
+/* An answer may be half written in the worker's buffer. */
+static void tell_relayed(struct worker *w, struct push *push)
+{
+    struct conn *link = conn_of(push->session);
+    struct peer_header h = {.kind = PEER_RELAYED};
+    uint8_t frame[PEER_HEADER];
+
+    if (push->relay != RELAY_UNTOLD || !push->confirms || conn_push_buffer(link) == NULL)
+        return;
+    push->relay = RELAY_TOLD;
+    h.epoch = (uint64_t)passing_lease(w->server).ms;
+    peer_put_header(frame, &h, 0);
+    out_append(&link->pending, frame, sizeof frame);
+}
+
+void nodes_note_relayed(struct worker *w, struct push *push)
+{
+    if (push->relay == RELAY_NONE)
+        push->relay = RELAY_UNTOLD;
+    tell_relayed(w, push);
 }
 
 bool relayed_leases_last(const struct server *server)

@@ -12,7 +12,7 @@
  *             reply: 4 the time in ms for which this node reports all changes without being asked again
  *             4 the redirect lease in ms, if the other node sends CONFIRM
  *   CONFIRM   no body. Its epoch says how many INVALID frames of this link have reached the clients
- *   RELAYED   no body, and no answer. It is sent once on a link
+ *   RELAYED   no body, and no answer. It is sent once on a link. Its epoch is a first lease in ms
  *   DELIVERED no body. The empty answer leaves when all receipts that were open are confirmed
  *
  * A writer's reply waits for the CONFIRM, but only while the other node has a *tracking lease*. That lasts
@@ -26,8 +26,8 @@
  * under which an unconfirmed invalidation came or a link was lost, and when the stream would be given up.
  * tests/system/forms/redirect_model.py searches these rules.
  *
- * An invalidation also takes two hops if this node has relayed the read, or has borrowed the key. So after
- * RELAYED, all clients of the other node need its redirect lease. */
+ * An invalidation also takes two hops if this node has relayed the read. So after RELAYED,
+ * all clients of the other node need its redirect lease. */
 #ifndef CORRAL_TRACKING_PEERS_H
 #define CORRAL_TRACKING_PEERS_H
 
@@ -45,8 +45,8 @@ enum invalid_what { INVALID_READ, INVALID_PREFIXED, INVALID_ALL };
 bool nodes_listen(struct exec *x);
 /* Sends a message with invalidations to a node. If `worker_msg` is NULL, all keys are invalid. */
 void nodes_tell(struct push *push, const struct worker_msg *worker_msg);
-/* The node of this link has read a key that belongs to a third one. */
-void nodes_note_relayed(struct push *push);
+/* This node has passed a read of the link's node on to a third one. */
+void nodes_note_relayed(struct worker *worker, struct push *push);
 /* Handles a CONFIRM. */
 void nodes_confirm(struct worker *worker, struct session *link, uint64_t frames);
 /* A message finds no session with this id. If that was a link, its node may not know yet that it has ended,

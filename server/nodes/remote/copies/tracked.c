@@ -170,7 +170,9 @@ void tracked_after(struct exec *x, const struct command *c, const struct request
     if (s->parked != PARK_NOT && r->reads && !r->noted && (s->queue != NULL || s->gather != NULL))
         note_keys(x, c, rq, r);
     if (x->asked != NULL && (r->noted || joint_keys_sizes(x->server->joint_keys).guests > 0))
-        nodes_note_relayed(x->asked->link->push);
+        x->asked->link->push->tracking.passed_on = true;
+    if (x->asked != NULL && r->noted)
+        nodes_note_relayed(x->worker, x->asked->link->push);
     if (s->parked != PARK_NOT) {
         r->paused |= scripts_is_busy_for(x->server, s);
         return;
@@ -280,7 +282,7 @@ static void show_ends(struct links *links)
         tracks = earlier(tracks, l->lease_until);
         listens = earlier(listens, (instant){MAX(l->listens_until.ms, 1)});
         if (l->relays)
-            relays = earlier(relays, (instant){MAX(l->listens_until.ms, 1)});
+            relays = earlier(relays, (instant){MAX(MAX(l->listens_until.ms, l->relays_until.ms), 1)});
         awaited = earlier(awaited, awaited_until(l));
     }
     links->worker->inbox.tracks_until_ms = tracks.ms;
@@ -355,9 +357,12 @@ void tracked_down(struct link *l)
     l->relays = false;
 }
 
-void tracked_is_relayed(struct link *l)
+/* The relayed read is still under way, so the oldest call has begun before the lease. */
+void tracked_is_relayed(struct link *l, span lease)
 {
     l->relays = true;
+    if (l->calls != NULL)
+        l->relays_until = after(l->calls->began, (span){lease.ms - DRIFT_MS});
     show_ends(l->links);
 }
 

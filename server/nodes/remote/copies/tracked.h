@@ -56,7 +56,7 @@ void tracked_rely_on(struct worker *worker, uint16_t home);
 /* Handles an INVALID frame that has arrived on this link. Returns false if it is malformed. */
 bool tracked_heard(struct link *link, struct slice body);
 /* Handles a RELAYED frame. */
-void tracked_is_relayed(struct link *link);
+void tracked_is_relayed(struct link *link, span lease);
 /* No more invalidations will arrive on this link. */
 void tracked_lost(struct link *link);
 /* The connection of this link has been made, or has ended. */

@@ -205,7 +205,7 @@ static bool take_frame(struct link *l, const struct peer_header *h, struct slice
         return true;
     }
     if (h->kind == PEER_RELAYED) {
-        tracked_is_relayed(l);
+        tracked_is_relayed(l, (span){(uint16_t)h->epoch});
         return true;
     }
     if (h->kind == PEER_INVALID && tracked_heard(l, body))

@@ -172,6 +172,7 @@ struct link {
     instant lease_until;     /* the end of its tracking lease; push/tracking_peers.h */
     instant listens_until;   /* the end of its redirect lease */
     bool relays;             /* it has sent RELAYED */
+    instant relays_until;    /* the end of the lease in that frame */
     uint64_t invalid_frames; /* how many have arrived over this connection */
     struct held_receipt *unconfirmed; /* those that are still on their way to the clients */
 };
