@@ -14,6 +14,7 @@ import struct
 import sys
 
 LENGTH_BYTES, TIME_AT, LATE_MS = 4, 12, 10**7  # see protocol/peer.h
+KIND_AT, LOCK = 4, 56  # a LOCK has copies of the values
 used = set()
 
 
@@ -28,6 +29,8 @@ class Link:
         self.breaks = False
 
     def corrupt(self, frame):
+        if frame[KIND_AT] == LOCK:
+            return frame
         self.breaks |= asks_for(b"cut", frame)
         if asks_for(b"late", frame):
             (deadline,) = struct.unpack_from("<I", frame, TIME_AT)

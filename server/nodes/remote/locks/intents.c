@@ -55,7 +55,7 @@ static uint64_t digest_of(const struct command *c, const struct request *piece)
 }
 
 /* Outside of its transaction, BLPOP would wait, and RENAME could not take the detour. And if an MSET is
- * refused for a key or value that is too long, its other pieces must not be executed. */
+ * refused for a value that is too long, its other pieces must not be executed. */
 bool intents_can_replace(struct exec *x, const struct command *c, const struct request *rq)
 {
     struct key_words keys;
@@ -65,10 +65,6 @@ bool intents_can_replace(struct exec *x, const struct command *c, const struct r
     keys = command_keys(c, rq);
     if (!several_nodes_divide(c, rq))
         return keys_count(keys) <= 1;
-    for (uint32_t k = 0; k < keys_count(keys); k++) {
-        if (rq->argv[keys_word(keys, k)].len > STORE_KEY_MAX)
-            return false;
-    }
     return c->asks != ASK_HOLDERS_OK || !admission_is_too_long(x, rq, keys);
 }
 

@@ -76,8 +76,8 @@ static void add_key(void *arg, struct slice name)
     struct adding *a = arg;
     struct exec *x = a->x;
     struct locking *l = x->session->locking;
-    struct key_growth growth =
-        a->writes ? admission_growth(a->command, a->rq, a->keys++) : (struct key_growth){0};
+    uint32_t nth = a->keys++;
+    struct key_growth growth = a->writes ? admission_growth(a->command, a->rq, nth) : (struct key_growth){0};
     unsigned slot = slot_of_key(name);
     size_t flags = l->keys.len + SLOT_BYTES;
     uint8_t *p;
@@ -93,7 +93,7 @@ static void add_key(void *arg, struct slice name)
     out_commit(&l->keys, key_name_put(p, x->db, name));
     l->writes |= a->writes;
     if (a->writes && !l->lacks_intents)
-        add_intent(a, l, flags, a->keys - 1, name);
+        add_intent(a, l, flags, nth, name);
 }
 
 bool locking_add(struct exec *x, const struct command *c, const struct request *rq)
@@ -104,6 +104,8 @@ bool locking_add(struct exec *x, const struct command *c, const struct request *
         x->session->locking->only_deletes &= !x->session->locking->is_pipeline && request_deletes(c, rq);
         x->session->locking->lacks_intents |= a.writes && !intents_can_replace(x, c, rq);
         keys_each(x, c, rq, add_key, &a);
+        /* A request with an invalid key is refused, perhaps by a node that has no lock. */
+        x->session->locking->lacks_intents |= a.keys < keys_count(command_keys(c, rq));
         return !a.has_origin;
     }
     for (const struct queued *q = x->session->transaction->first; q != NULL; q = q->next) {
