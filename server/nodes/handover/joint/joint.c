@@ -215,7 +215,7 @@ span joint_max_wait(const struct exec *x)
     instant began = wait_budget_began(x), progress = x->worker->routes.routes->since;
     int64_t waited_ms = since(x->steady, began).ms;
 
-    if (!is_before(began, progress) || waited_ms >= option_live(x->options, cluster_busy_timeout) ||
+    if (!is_before(began, progress) || waited_ms >= max_wait_for_moves_ms(x) ||
         control_saw_failure(x->server->control, waited_ms + timeout_ms))
         return (span){timeout_ms};
     return since(after(progress, (span){timeout_ms}), began);
