@@ -160,10 +160,9 @@ static bool drop_gathered(struct server *server, struct store_local *local, cons
         struct key key = store_key_in(server->store, db, name);
         struct store_edit edit;
 
-        if (joint_keys_has_item(s->joint_keys, db, name)) /* since it was gathered */
-            continue;
         store_edit_begin(server->store, local, &key, now, &edit);
-        store_edit_drop_moved(&edit);
+        if (!joint_keys_has_item(s->joint_keys, db, name)) /* since it was gathered */
+            store_edit_drop_moved(&edit);
         store_edit_end(&edit);
     }
     gate_depart(server->gate);

@@ -249,7 +249,8 @@ enum guest_state joint_keys_guest(struct joint_keys *joint_keys, uint8_t db, str
 /* Returns true if this node has the key from any home. While it only waits for it, the store may still have
  * an older item, from the time when this node was the home. The next home needs that item. */
 bool joint_keys_is_guest(struct joint_keys *joint_keys, uint8_t db, struct slice name);
-/* The same, or the guest is noted, and its item has not been put away yet. */
+/* The same, or its item is being stored, or the guest is noted and its item has not been put away yet. To be
+ * sure that an item is an older one, ask while its shard is locked. */
 bool joint_keys_has_item(struct joint_keys *joint_keys, uint8_t db, struct slice name);
 /* Returns true if the store may have an item that has come without notes. No other node has a copy of it. */
 bool joint_keys_has_only_copy(struct joint_keys *joint_keys, uint8_t db, struct slice name);
@@ -298,6 +299,10 @@ bool joint_keys_asks(struct joint_keys *joint_keys, uint8_t db, struct slice nam
  * question, or earlier. Returns false if the answer is too old to be used. */
 bool joint_keys_heard(struct joint_keys *joint_keys, const struct node_id *home,
                       const struct joint_keys_grant *grant, const struct clock_sample *sent);
+/* Call it before the item of an answer is stored, and joint_keys_arrives() afterwards. Returns false if no
+ * request waits for this answer. */
+bool joint_keys_begin_arrival(struct joint_keys *joint_keys, uint8_t db, struct slice name,
+                              const struct node_id *home);
 /* The answer for one key has arrived. If `here` is true, this node serves the key from now on. Returns false
  * if no request waits for this answer; its item must then not be stored. `host` is 0 unless the key is noted.
  */

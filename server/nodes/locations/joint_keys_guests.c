@@ -170,7 +170,8 @@ bool joint_keys_has_item(struct joint_keys *j, uint8_t db, struct slice name)
     LOCKED(&j->lock);
     const struct guest *g = find_guest(j, db, name);
 
-    return g != NULL && (g->state == GUEST_HERE || g->is_noted);
+    return g != NULL &&
+           (g->state == GUEST_HERE || (g->state == GUEST_COMES && g->is_arriving) || g->is_noted);
 }
 
 bool joint_keys_has_only_copy(struct joint_keys *j, uint8_t db, struct slice name)
@@ -295,6 +296,7 @@ bool joint_keys_asks(struct joint_keys *j, uint8_t db, struct slice name, const 
         g->routes = routes;
         j->coming += g->state != GUEST_COMES;
         g->state = GUEST_COMES;
+        g->is_arriving = false;
         CHECK(j->coming <= HASH_COUNT(j->guests));
         asks = true;
     }
@@ -357,12 +359,28 @@ bool joint_keys_heard(struct joint_keys *j, const struct node_id *home, const st
     return h != NULL && grant != NULL && heard(j, h, grant, sent);
 }
 
+static bool is_awaited(const struct guest *g, const struct node_id *home)
+{
+    return g != NULL && g->state == GUEST_COMES && node_id_equals(&g->home->id, home);
+}
+
+bool joint_keys_begin_arrival(struct joint_keys *j, uint8_t db, struct slice name, const struct node_id *home)
+{
+    LOCKED(&j->lock);
+    struct guest *g = find_guest(j, db, name);
+
+    if (!is_awaited(g, home))
+        return false;
+    g->is_arriving = true;
+    return true;
+}
+
 bool joint_keys_arrives(struct joint_keys *j, uint8_t db, struct slice name, const struct node_id *home,
                         uint64_t number, bool here, uint64_t host, instant now)
 {
     LOCKED(&j->lock);
     struct guest *g = find_guest(j, db, name);
-    bool awaited = g != NULL && g->state == GUEST_COMES && node_id_equals(&g->home->id, home);
+    bool awaited = is_awaited(g, home);
 
     CHECK(!awaited || j->coming > 0);
     here = here && (host == 0 || host == j->hosts[host_granule(host)].own);

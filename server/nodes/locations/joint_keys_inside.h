@@ -73,6 +73,7 @@ struct guest {
     uint64_t routes;        /* the version of the routes for that question */
     enum guest_state state; /* GUEST_NOT: the home has given the key up, and the item must be deleted */
     bool has_item;          /* the key has arrived before, so the store may have an item of it */
+    bool is_arriving;       /* with GUEST_COMES: a worker is storing its item */
     bool is_noted;
     uint16_t host_granule; /* if it is noted */
     instant arrived, needed;

@@ -400,7 +400,7 @@ static void take_in(struct worker *w, void *arg, const struct call_answer *answe
         enum taken_what what;
         bool here = (valid = valid && joint_cut_item(w, &bytes, answer, &key, &what, &wire_item)) &&
                     what <= TAKEN_WIRE_ITEM && routes_holder(r, slot_of_key(name)) != ROUTE_HERE &&
-                    joint_keys_guest(j, db, name, &q->to, &q->sent) == GUEST_COMES;
+                    joint_keys_begin_arrival(j, db, name, &q->to);
         uint64_t host = here && wire_item.trip.is_noted ? q->host : 0;
 
         if (here && w->receipts.cause != NULL) /* see MOVE_UNDELIVERED */

@@ -370,6 +370,24 @@ static void a_dismissed_guest_is_remembered_until_its_item_has_left(void **state
     out_free(&names);
 }
 
+/* The sweep would drop its item as a leftover otherwise. */
+static void a_guest_has_its_item_while_that_is_being_stored(void **state)
+{
+    const struct node_id other_home = {{0x77}};
+    struct slice name = slice_of("n");
+
+    (void)state;
+    assert_false(joint_keys_begin_arrival(joint, 0, name, &home_id));
+    assert_true(joint_keys_asks(joint, 0, name, &home_id, 1));
+    assert_false(joint_keys_begin_arrival(joint, 0, name, &other_home));
+    assert_false(joint_keys_has_item(joint, 0, name));
+    assert_true(joint_keys_begin_arrival(joint, 0, name, &home_id));
+    assert_true(joint_keys_has_item(joint, 0, name));
+    assert_false(joint_keys_is_guest(joint, 0, name));
+    assert_true(joint_keys_asks(joint, 0, name, &other_home, 2));
+    assert_false(joint_keys_has_item(joint, 0, name));
+}
+
 static void a_later_question_cannot_bring_a_stay_that_was_asked_back(void **state)
 {
     struct slice name = slice_of("n");
@@ -443,6 +461,7 @@ int main(void)
         TEST(only_the_latest_adoption_ends),
         TEST(a_dismissed_guest_is_remembered_until_its_item_has_left),
         TEST(a_worker_with_older_routes_does_not_ask_the_previous_home),
+        TEST(a_guest_has_its_item_while_that_is_being_stored),
         TEST(a_later_question_cannot_bring_a_stay_that_was_asked_back),
         TEST(kept_keys_without_notes_are_found),
     };
