@@ -92,6 +92,13 @@ void late_delete_begin(struct exec *x, const struct entry *e, const struct forwa
                                      .guard.locks_after = clock_items()};
 }
 
+/* A delete of several keys charges the budget itself when it gives up its wait for locks. */
+static bool has_budget(const struct exec *x, const struct entry *e)
+{
+    return !wait_budget_is_charged(x) ||
+           (!has_one_key(e) && !is_before(x->session->budget.since, x->session->deleting.arrived));
+}
+
 static bool look_for_client(struct exec *x, const struct entry *e, const struct forward *f)
 {
     struct current_delete *d = &x->session->deleting;
@@ -101,7 +108,7 @@ static bool look_for_client(struct exec *x, const struct entry *e, const struct 
     if (!is_late(x, e, has_waited(x, e, f)))
         return false;
     d->guard.goes_last =
-        !wait_budget_is_charged(x) && !x->worker->finishing && since(x->steady, d->arrived).ms < max_wait_ms;
+        has_budget(x, e) && !x->worker->finishing && since(x->steady, d->arrived).ms < max_wait_ms;
     x->guard = &d->guard;
     if (!late_delete_waits(x->worker, x->guard))
         return false;
