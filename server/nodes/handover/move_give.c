@@ -1,4 +1,5 @@
 /* move_give.c - answers a MOVE, and puts items into the answer; see move.h. */
+#include "cluster/slot.h"
 #include "server/herd/moves/moving_loads.h"
 #include "server/collection/portable.h"
 #include "server/nodes/handover/joint/hosting.h"
@@ -10,6 +11,7 @@
 #include "server/base/check.h"
 #include "server/net/sending.h"
 #include "server/nodes/control/control.h"
+#include "server/nodes/locations/joint_keys.h"
 #include "server/nodes/loss/aside.h"
 
 enum {
@@ -149,6 +151,21 @@ static void ship_retained(struct worker *w, const struct node_question *q, const
         out->data[mark] |= TAKEN_NOTED;
 }
 
+/* Ends the edit and answers if a TAKE has met a guest. That may have arrived since the TAKE has looked. */
+static bool spares_guest(struct worker *w, const struct node_question *q, struct store_edit *e,
+                         struct out *out)
+{
+    struct joint_keys *j = w->server->joint_keys;
+    struct slice name = key_slice(&e->key);
+
+    if (q->header->kind != PEER_TAKE || !joint_keys_in_slot(j, slot_of_key(name)) ||
+        !joint_keys_has_item(j, e->key.db, name))
+        return false;
+    store_edit_end(e);
+    move_give_no_item(q, out, TAKEN_NONE);
+    return true;
+}
+
 static bool give_and_drop(struct worker *w, const struct node_question *q, const struct key *key,
                           struct out *out, size_t begun)
 {
@@ -157,6 +174,8 @@ static bool give_and_drop(struct worker *w, const struct node_question *q, const
     bool leaves;
 
     store_edit_begin(w->server->store, w->exec.local, key, w->now, &edit);
+    if (spares_guest(w, q, &edit, out))
+        return true;
     leaves = put_key(w, q, &edit, key, out, begun);
     if (q->terms != NULL && !out->failed && (out->data[mark] & TAKEN_UNEVICTABLE)) {
         q->terms->load.last_copies++;
@@ -178,6 +197,8 @@ static bool give_and_retain(struct worker *w, const struct node_question *q, con
     bool leaves;
 
     store_edit_begin(w->server->store, w->exec.local, key, w->now, &edit);
+    if (spares_guest(w, q, &edit, out))
+        return true;
     leaves = put_key(w, q, &edit, key, out, begun);
     if (!leaves || !(edit.found || edit.graced || even_if_missing)) {
         store_edit_end(&edit);
