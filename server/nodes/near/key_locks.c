@@ -346,8 +346,9 @@ enum lock_result key_locks_take(struct key_locks *l, const struct lock_request *
 
     if (rq->kind == LOCK_OF_WAITER && !has_key(l, rq, is_covered))
         return LOCK_GRANTED;
-    if ((rq->kind == LOCK_OF_SPAN && is_closed(l, now)) ||
-        ((e = find(l, rq->id)) == NULL && (e = add(l, rq)) == NULL))
+    e = find(l, rq->id);
+    if ((rq->kind == LOCK_OF_SPAN && is_closed(l, now) && (e == NULL || !e->is_granted)) ||
+        (e == NULL && (e = add(l, rq)) == NULL))
         return LOCK_REFUSED;
     if (e->kind == LOCK_OF_WAITER && rq->kind == LOCK_OF_SCRIPT) {
         e->kind = LOCK_OF_SCRIPT;

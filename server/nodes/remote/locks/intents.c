@@ -204,7 +204,7 @@ bool intents_strike_off(struct worker *w, struct intents *all)
         c->value--;
         add_count(&counts, XXH3_64bits(k.name.data, k.name.len))->value = all->keys_len - keys.len;
     }
-    for (struct slice keys = {all->bytes, all->keys_len}; share_key_cut(&keys, &k);) {
+    for (struct slice keys = {all->bytes, all->keys_len}; !counts.failed && share_key_cut(&keys, &k);) {
         c = find_count(&counts, XXH3_64bits(k.name.data, k.name.len));
         if (k.intent.len == 0 || (c != NULL && all->keys_len - keys.len <= c->value) || !is_here(w, &k))
             *intents_flags(all, &k) &= (uint8_t)~LOCK_KEY_IS_LEFT;

@@ -187,7 +187,8 @@ static enum share_state take(struct exec *x, struct share *s)
     if (!s->is_home)
         return serving_is_cut_off(&x->server->serving) || routes_are_long_unserved(x->worker) ? SHARE_FAILED
                                                                                               : SHARE_LATER;
-    if (is_paused(x, s->writes))
+    /* A span that has its locks only brings its intents. */
+    if (is_paused(x, s->writes) && !key_locks_look(x->server->key_locks, s->request.id.token, 0).is_granted)
         return SHARE_PAUSED;
     if ((result = take_with_intents(x, s)) == LOCK_HELD)
         return SHARE_GRANTED;

@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
+#include <xxhash.h>
+
 #include "server/base/check.h"
 #include "server/command/admission/admission.h"
 #include "server/herd/protect.h"
@@ -16,6 +18,7 @@
 #include "server/nodes/remote/link/link.h"
 #include "server/nodes/remote/locks/intents.h"
 #include "server/nodes/remote/locks/lock_watch.h"
+#include "server/nodes/remote/news/script_text.h"
 #include "server/nodes/remote/transaction_frame.h"
 #include "server/push/park.h"
 
@@ -58,12 +61,36 @@ struct adding {
     bool writes, has_origin;
 };
 
+/* Only this node may have the text of a script. So the first EVALSHA for each node takes it along. */
+static bool needs_text(const struct adding *a, struct locking *l, struct slice name)
+{
+    uint64_t mark;
+
+    if (a->command->with_text == NULL)
+        return false;
+    mark = XXH3_64bits_withSeed(a->rq->argv[1].data, a->rq->argv[1].len,
+                                routes_holder(a->x->worker->routes.routes, slot_of_key(name)));
+    if (has_mark(&l->texts, mark))
+        return false;
+    out_append(&l->texts, &mark, sizeof mark);
+    return true;
+}
+
 /* `flags` says where the key's flags are. */
 static void add_intent(struct adding *a, struct locking *l, size_t flags, uint32_t nth, struct slice name)
 {
     size_t before = l->keys.len;
-    enum intent_result result = intents_put(a->x, a->command, a->rq, nth, name, &l->keys);
+    enum intent_result result;
 
+    if (needs_text(a, l, name)) {
+        struct script_text text;
+
+        result = intents_put(a->x, a->command, script_text_begin(&text, a->x->server, a->command, a->rq), nth,
+                             name, &l->keys);
+        script_text_end(&text);
+    } else {
+        result = intents_put(a->x, a->command, a->rq, nth, name, &l->keys);
+    }
     l->lacks_intents = result == INTENT_TOO_LONG;
     if (result != INTENT_ADDED || l->keys.failed)
         return;
@@ -842,7 +869,7 @@ static void wait_for_client(struct worker *w, struct locking *l)
 
 void locking_pause(struct worker *w, struct session *s, bool is_done)
 {
-    if (s->parked == PARK_CALL || (s->parked != PARK_NOT && s->gather != NULL))
+    if (s->parked != PARK_NOT)
         s->locking->turns_until = s->position;
     s->locking->waits_here = s->parked != PARK_NOT;
     if (is_done)
@@ -869,6 +896,7 @@ void locking_end(struct worker *w, struct session *s)
     out_free(&l->pieces);
     out_free(&l->borrowers);
     out_free(&l->omitted);
+    out_free(&l->texts);
     out_free(&l->refusal);
     free(l->parties);
     free(l);

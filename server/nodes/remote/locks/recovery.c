@@ -30,6 +30,7 @@ struct recovery {
     unsigned requests; /* that are under way */
     struct redone {
         struct recovery *recovery;
+        struct slice name;
         uint8_t *flags; /* of its key */
     } redone[REDONE_AT_ONCE];
     size_t nodes_len;
@@ -136,7 +137,7 @@ static void redo(struct recovery *r, uint16_t relay, const struct share_key *k)
                              .done = on_redone,
                              .arg = &r->redone[r->requests]};
 
-    r->redone[r->requests] = (struct redone){r, intents_flags(r->intents, k)};
+    r->redone[r->requests] = (struct redone){r, k->name, intents_flags(r->intents, k)};
     r->requests +=
         (request.len > 0 ? call_message(w, relay, request, &o) : call_begin(w, relay, &delete, &o)) != NULL;
     counter_add(w->exec.counters, locks_redone, 1);
@@ -148,20 +149,35 @@ static bool has_work(struct recovery *r)
     struct slice rest;
     struct share_key k;
 
-    if (r->left.data == NULL && intents_strike_off(r->worker, r->intents))
+    if (r->left.data == NULL && !intents_strike_off(r->worker, r->intents))
+        return true; /* the next turn tries again */
+    if (r->left.data == NULL)
         r->left = (struct slice){r->intents->bytes, r->intents->keys_len};
     for (rest = r->left; share_key_cut(&rest, &k) && !(k.flags & LOCK_KEY_IS_LEFT);)
         r->left = rest;
     return r->left.len > 0;
 }
 
+static bool is_under_way(const struct recovery *r, struct slice name)
+{
+    unsigned i = 0;
+
+    while (i < r->requests && !slice_equals(r->redone[i].name, name))
+        i++;
+    return i < r->requests;
+}
+
+/* The intents of one key go one by one, because an earlier one may have to be sent again. */
 static void redo_some(struct recovery *r, uint16_t relay)
 {
     struct share_key k;
 
     for (struct slice rest = r->left; r->requests < REDONE_AT_ONCE && share_key_cut(&rest, &k);) {
-        if (k.flags & LOCK_KEY_IS_LEFT)
-            redo(r, relay, &k);
+        if (!(k.flags & LOCK_KEY_IS_LEFT))
+            continue;
+        if (is_under_way(r, k.name))
+            return;
+        redo(r, relay, &k);
     }
 }
 

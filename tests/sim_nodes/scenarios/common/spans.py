@@ -34,14 +34,20 @@ def prepare(s, name, nodes=(1, 2, 3)):
     return keys
 
 
-@contextlib.contextmanager
 def with_locks(s, kind, keys, slow):
+    return with_requests_locked(s, KINDS[kind][0](keys), slow, kind == "memcached")
+
+
+@contextlib.contextmanager
+def with_requests_locked(s, requests, slow, is_memcached=False):
     """Sends the requests, and yields the client when they have their locks. Their shares are still on the way to the `slow`
     nodes, and have reached the others."""
-    client = s.memcached_client(1) if kind == "memcached" else s.client(1)
+    client = s.memcached_client(1) if is_memcached else s.client(1)
     before = s.info(1, "cluster_locks_taken")
     with s.routes([(1, k) for k in slow], latency=LATENCY):
-        (client.write if kind == "memcached" else client.send)(*KINDS[kind][0](keys))
+        with s.frozen(1):  # so that they arrive in one piece
+            (client.write if is_memcached else client.send)(*requests)
+            sleep(0.002)
         s.until(lambda: s.info(1, "cluster_locks_taken") > before, look=0.001)
         sleep(0.002)
         yield client

@@ -206,6 +206,8 @@ static void a_closed_table_refuses_spans(void **state)
     assert_int_equal(take(1, LOCK_OF_SPAN, KEY, true), LOCK_REFUSED);
     key_locks_close(locks, after(start, (span){1}), after(start, (span){2}));
     assert_int_equal(take(1, LOCK_OF_SPAN, KEY, true), LOCK_GRANTED);
+    key_locks_close(locks, start, after(start, (span){1}));
+    assert_int_equal(take(1, LOCK_OF_SPAN, KEY, true), LOCK_GRANTED); /* it may still bring its intents */
 }
 
 static void take_with_intents(uint64_t token)
