@@ -32,6 +32,7 @@ struct cluster_scan {
     bool is_asking; /* the parts of the gather belong to `question` */
     unsigned tries; /* rounds since the last progress */
     instant asked, rests_until;
+    instant gives_up; /* ms 0: the last round has found all keys served */
     int64_t round_ms; /* how long the last round took */
 };
 
@@ -139,7 +140,8 @@ static enum round_end end_round(struct exec *x, struct gather *g)
 
 /* ---- for a request that can wait ---- */
 
-/* Keys that are on their way get as much time as a busy node. */
+/* Keys that are on their way get as much time as a busy node. Unserved ones do not, although a round that
+ * arrives after the deadline makes a node look busy. */
 static void plan_next_round(struct exec *x, struct gather *g, enum round_end end)
 {
     struct cluster_scan *c = g->scan;
@@ -149,8 +151,12 @@ static void plan_next_round(struct exec *x, struct gather *g, enum round_end end
     gather_renew(x, g);
     if (end == ROUND_NEXT)
         g->last = after(g->deadline, (span){option_live(x->options, cluster_busy_timeout)});
-    else if (end == ROUND_UNSERVED || !is_before(x->steady, g->last))
+    else if (!is_before(x->steady, g->last))
         g->deadline = deadline;
+    if (end != ROUND_UNSERVED)
+        c->gives_up = (instant){0};
+    else
+        g->deadline = c->gives_up = c->gives_up.ms != 0 ? c->gives_up : deadline;
     if (c->tries > (end == ROUND_MOVING ? TRIES_AT_ONCE : 1))
         c->asked = c->rests_until = after(x->steady, (span){REST_MS});
 }
