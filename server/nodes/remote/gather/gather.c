@@ -196,7 +196,7 @@ static bool is_still_cut_off(const struct gather *g, const struct ask *p)
 
 /* Gives the request new time if it had to wait at the other node, or if that node was busy or had no room
  * for it. If a node was busy for too long, the whole request ends. If a third node has asked in vain, the
- * wait there was the request's own time. */
+ * wait there was the request's own time. While slots have no node, the last poll often arrives late. */
 static void set_time(struct worker *w, struct gather *g, const struct ask *p)
 {
     uint16_t member = view_find(w->routes.routes->view, &p->to);
@@ -208,7 +208,7 @@ static void set_time(struct worker *w, struct gather *g, const struct ask *p)
     else if (is_before(g->deadline, p->deadline))
         g->outage_deadline = g->deadline = p->deadline;
     else if (p->end == CALL_REFUSED && is_before(w->steady, g->last) && member != NOBODY &&
-             links_work(w->links, member))
+             links_work(w->links, member) && !(p->is_poll && routes_are_long_unserved(w)))
         g->deadline = after(w->steady, (span){option_live(w->exec.options, cluster_forward_timeout)});
 }
 
