@@ -227,6 +227,8 @@ bool joint_waits_for_move(struct exec *x, const struct command *c, const struct 
 
     if (moves.routes->view->moving == 0 || !control_has_majority(x->server->control))
         return false;
+    if (routes_are_long_unserved(x->worker) && homes_of(x, c, rq).some_missing) /* the move would not help */
+        return false;
     moves.some = x->server->notes != NULL && is_moving(moves.routes->view, 0); /* its guests go home first */
     keys_each(x, c, rq, note_move, &moves);
     return moves.some && since(x->steady, wait_budget_began(x)).ms < max_wait_for_moves_ms(x);
