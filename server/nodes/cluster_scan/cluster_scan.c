@@ -32,7 +32,7 @@ struct cluster_scan {
     bool is_asking; /* the parts of the gather belong to `question` */
     unsigned tries; /* rounds since the last progress */
     instant asked, rests_until;
-    instant gives_up; /* ms 0: the last round has found all keys served */
+    instant gives_up; /* the deadline for unserved keys; ms 0: the last round has found none */
     int64_t round_ms; /* how long the last round took */
 };
 

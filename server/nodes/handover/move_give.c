@@ -151,7 +151,7 @@ static void ship_retained(struct worker *w, const struct node_question *q, const
         out->data[mark] |= TAKEN_NOTED;
 }
 
-/* Ends the edit and answers if a TAKE has met a guest. That may have arrived since the TAKE has looked. */
+/* If a TAKE names a guest, ends the edit and answers without an item. The guest may have just arrived. */
 static bool spares_guest(struct worker *w, const struct node_question *q, struct store_edit *e,
                          struct out *out)
 {

@@ -196,7 +196,8 @@ static bool is_still_cut_off(const struct gather *g, const struct ask *p)
 
 /* Gives the request new time if it had to wait at the other node, or if that node was busy or had no room
  * for it. If a node was busy for too long, the whole request ends. If a third node has asked in vain, the
- * wait there was the request's own time. While slots have no node, the last poll often arrives late. */
+ * wait there was the request's own time. A poll for unserved slots is often refused only because it has
+ * arrived after the deadline, so it gets no new time either. */
 static void set_time(struct worker *w, struct gather *g, const struct ask *p)
 {
     uint16_t member = view_find(w->routes.routes->view, &p->to);

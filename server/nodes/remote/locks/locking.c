@@ -61,7 +61,7 @@ struct adding {
     bool writes, has_origin;
 };
 
-/* Only this node may have the text of a script. So the first EVALSHA for each node takes it along. */
+/* The other nodes may lack a script's text. So the intent of the first EVALSHA for each node has it. */
 static bool needs_text(const struct adding *a, struct locking *l, struct slice name)
 {
     uint64_t mark;

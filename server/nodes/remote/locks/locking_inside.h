@@ -76,7 +76,7 @@ struct locking {
     struct out pieces;    /* a struct span_piece for each request or transaction, from the first write on */
     struct out borrowers; /* the marks of the nodes that have to get all keys */
     struct out omitted;   /* the marks of the nodes that a read leaves out */
-    struct out texts;     /* a mark for each script and node whose intents have the text */
+    struct out texts;     /* a mark for each script whose text goes to a node */
     struct out refusal;   /* with NODE_REFUSES: the error */
     instant began, again;
     instant moves_since;  /* ms 0: the last attempt has met no moving slot */
