@@ -109,6 +109,7 @@ struct backpressure {
     size_t recent_bytes;               /* about the length of the latest long replies */
     size_t grown_bytes;                /* the memory that the latest large request took while it ran */
     int64_t moved_ms;                  /* when a waiting request or link last got a part of the budget */
+    int64_t decided_ms;                /* when the worker last decided whether one of them may go on */
     int64_t waited_ms, link_waited_ms; /* when anything was last found waiting, and when a link was */
     /* Keys for which other nodes are being asked: now, at most, and the peak since peak_ms. */
     size_t keys, window, keys_peak;

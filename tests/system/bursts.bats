@@ -53,6 +53,10 @@ play()
     play slow_readers
 }
 
+@test "a node that was busy does not take its clients for stalled" {
+    play busy_node
+}
+
 @test "a burst of scripts with long replies evicts few items of a full node" {
     play scripts_in_full_node
 }

@@ -373,14 +373,34 @@ static bool may_exceed_budget(struct conn *c, int64_t stuck_ms)
     return true;
 }
 
+/* Rule 5. A worker that runs a long script, or is frozen, neither reads from its holders nor writes to them.
+ * So their times stand still. A part of each turn counts, so that a wait also ends if all turns are long. */
+static void discount_long_turn(struct worker *w, int64_t since_ms)
+{
+    enum { COUNTED_MS = 250 };
+    struct backpressure *b = &w->backpressure;
+    int64_t lost_ms = w->ticks_ms - MAX(since_ms, b->decided_ms) - COUNTED_MS;
+
+    b->decided_ms = w->ticks_ms;
+    if (lost_ms <= 0)
+        return;
+    b->moved_ms = MIN(MAX(since_ms, b->moved_ms) + lost_ms, w->ticks_ms);
+    for (struct conn *c = b->holders; c != NULL; c = c->backpressure.holder_next) {
+        if (c->taken_ms != 0)
+            c->taken_ms = MIN(c->taken_ms + lost_ms, w->ticks_ms);
+    }
+}
+
 /* Decides about the first request of the queue, or about a link. This may close other connections. */
 static enum admission make_way(struct conn *c, size_t expected, int64_t since_ms, bool is_link)
 {
     struct worker *w = c->worker;
     struct backpressure *b = &w->backpressure;
     int64_t max_wait_ms = is_link ? LINK_MAX_WAIT_MS : MAX_WAIT_MS;
-    int64_t stuck_ms = w->ticks_ms - MAX(since_ms, b->moved_ms);
     struct conn *stalled;
+
+    discount_long_turn(w, since_ms);
+    int64_t stuck_ms = w->ticks_ms - MAX(since_ms, b->moved_ms);
 
     while (!fits_budget(c, expected) && !w->last_call && !w->finishing) {
         if (fits_reserve(w, expected, max_wait_ms))

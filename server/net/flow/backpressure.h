@@ -15,7 +15,8 @@
  * (5) Every wait ends. If the queue has not moved for three seconds, or a link for half a second, holders
  *     that have read nothing in this time are closed. Each of them halves the time for those that follow from
  *     the queue. So no node depends on the clients of another one for long. A client that waits for the
- *     network or is still writing always gets three seconds, and a subscriber ten.
+ *     network or is still writing always gets three seconds, and a subscriber ten. Slow readers are
+ *     closed after ten if their replies take too much memory. A long turn counts as a quarter of a second.
  * (6) The sizes of other nodes' values are unknown until they arrive. So a burst of reads with many keys
  *     begins like TCP's slow start: a *window* limits the keys that are being asked for. It has room for
  *     twice the usual number, grows with each reply, and doubles every 20 ms if none arrives. */

@@ -197,6 +197,19 @@ def slow_readers():
         assert number(node, "evicted_clients") <= len(stalled)
 
 
+def busy_node():
+    """The node is busy for longer than it waits for a reader. This time does not count against the clients."""
+    with Corral(*OPTIONS, "--threads", 1, "--self-check", "no", "--enable-debug-command", "yes") as node:
+        load(node)
+        fill(node)
+        load(node)
+        crowd = send_together(node, node.port, encode_all([*TRANSACTION, ("ECHO", "the end")]), 4)
+        until("some of them wait", lambda: number(node, "client_held_back") > 0)
+        node.ask("DEBUG", "SLEEP", 3.5)
+        assert number(node, "evicted_clients") == 0
+        read_all(crowd, b"the end\r\n")
+
+
 def scripts_in_full_node():
     keys = KEYS + KEYS[:100]
     with Corral(*OPTIONS, "--maxmemory-policy", "lru", "--self-check", "no") as node:
