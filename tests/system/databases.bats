@@ -71,6 +71,7 @@ read_keys() { seq -f "GETRANGE $2%.0f 0 0" "$3" | cli -n "$1" --pipe | grep 'err
 # bats test_tags=extended,long,computes
 @test "beside a batch job, a database with a reservation has the hit ratio of nodes of its own" {
     needs python3
+    [ "${VARIANT:-}" != tsan ] || skip "its nodes have one worker, and it takes half an hour with the thread sanitizer"
     "$BATS_TEST_DIRNAME/databases/hit_ratios.py" 1 no allkeys-adaptive
 }
 

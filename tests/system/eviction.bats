@@ -4,10 +4,14 @@
 setup() { load helper; }
 teardown() { stop_all; }
 
-# Reads a few more keys than fit into the cache, in a loop. LRU never hits here.
+# Reads a third more keys than fit into the cache, in a loop. LRU never hits here. With fewer keys, the sample might fit
+# by chance. The cache holds more with a sanitizer, because it then counts only its items.
 loop_trace()
 {
-    awk 'BEGIN { for (i = 0; i < 120000; i++) print "loop:" i % 16000 }'
+    local keys=16000
+
+    ! sanitized || keys=20000
+    awk -v keys=$keys 'BEGIN { for (i = 0; i < 120000; i++) print "loop:" i % keys }'
 }
 
 # Each key is read often for a short time, and then never again.

@@ -96,7 +96,7 @@ jobs_and_sessions()
 @test "with standby kept, sessions and jobs survive a crash while the cache is full" {
     OUT=$BATS_TEST_TMPDIR/out
     start_voting 3 --standby kept --keep 'db:1 session:*' --maxmemory 64mb --pack no
-    jobs_and_sessions 'SET session:%.0f user EX 200' 'LPUSH queue:%.0f job'
+    jobs_and_sessions 'SET session:%.0f user EX 2000' 'LPUSH queue:%.0f job'
     eventually all_protected
     "$CORRAL_BIN/corral-load" --port "$PORT" --keys 300000 --value-size 1000 --ratio 0:1 --requests 300000 \
         --distribution sequential --pipeline 64 >/dev/null

@@ -161,10 +161,15 @@ def bytes_read():
         return int(file.readline().split()[1])
 
 
-def reads(*command):
+def bytes_read_by(*command):
     before = bytes_read()
     subprocess.run(command, stdout=subprocess.DEVNULL, check=True)
-    print(bytes_read() - before)
+    return bytes_read() - before
+
+
+def reads(program, *arguments):
+    """Leaves out what the program reads to start, because the thread sanitizer reads 700 KB then."""
+    print(bytes_read_by(program, *arguments) - bytes_read_by(program, "--version"))
 
 
 {"make": make, "compare": compare, "disturb": disturb, "repeat": repeat, "peak": peak, "reads": reads}[sys.argv[1]](*sys.argv[2:])
