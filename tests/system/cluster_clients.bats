@@ -547,10 +547,6 @@ all_tell()
     start_member 3 --threads 2 --cluster-forward-timeout 60000 --cluster-hold-ms 60000
     eventually together 4
     eventually is $'notify-keyspace-events\nxE' node 3 CONFIG GET notify-keyspace-events
-    if sanitized; then # the new node may be so slow to answer that the others disconnect their subscribers
-        OUT=$OUT.later
-        hears "$OUT" "$PORT" '__keyevent@0__:expired'
-    fi
     eventually all_tell again "$OUT"
     expire second
     eventually is 30 grep -c '^second' "$OUT"

@@ -374,7 +374,7 @@ static bool may_exceed_budget(struct conn *c, int64_t stuck_ms)
 }
 
 /* Rule 5. A worker that runs a long script, or is frozen, neither reads from its holders nor writes to them.
- * So their times stand still. A part of each turn counts, so that a wait also ends if all turns are long. */
+ * So only COUNTED_MS of a turn count as their idle time. With 0, long turns could make a wait endless. */
 static void discount_long_turn(struct worker *w, int64_t since_ms)
 {
     enum { COUNTED_MS = 250 };
