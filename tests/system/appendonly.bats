@@ -90,6 +90,7 @@ assert replies[-1] == "+OK\n", replies' "$PORT" "$PID" "$requests"
     done
 }
 
+# bats test_tags=extended
 @test "after random requests of all kinds and kill -9, a node has the same keys, and appends to its file" {
     start_node --keep '*' --self-check no
     copy=$PORT PORT='' MC_PORT=''

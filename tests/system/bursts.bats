@@ -36,10 +36,12 @@ play()
     play writers_first
 }
 
+# bats test_tags=extended
 @test "CONFIG SET keep needs little memory to move the items of a full node, and evicts none of them" {
     play keep
 }
 
+# bats test_tags=extended
 @test "neither does it evict them while the journal is on" {
     play keep_with_journal
 }
@@ -57,6 +59,7 @@ play()
     play busy_node
 }
 
+# bats test_tags=extended
 @test "a burst of scripts with long replies evicts few items of a full node" {
     play scripts_in_full_node
 }

@@ -127,6 +127,7 @@ count_matching()
     cli --scan --pattern "$1" | sort -u | wc -l
 }
 
+# bats test_tags=extended
 @test "redis-benchmark and corral-load use two workers with several threads, and no value is wrong" {
     start_node --threads 2
     is 2 info worker_threads

@@ -46,6 +46,7 @@ brought()
     eventually eval '[ "$(cli DBSIZE)" -le 8400 ]'
 }
 
+# bats test_tags=extended
 @test "an item keeps its expiry, flags, cas number, lease and grace when it moves to another node" {
     # Nothing may expire during the test, even on a slow machine.
     start_cluster 1 --lease-min-ms 600000 --lease-max-ms 600000 --herd-grace-ms 600000

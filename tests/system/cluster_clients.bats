@@ -524,6 +524,8 @@ all_tell()
     done
 }
 
+# If a node gets no processor for RECEIPTS_WAIT_MS, its events may be late, and then the subscribers are disconnected.
+# bats test_tags=alone
 @test "at port, clients get the keyspace events of all nodes, each once" {
     serve_cluster
     local i

@@ -441,6 +441,7 @@ read_slowly()
     python3 -B "$BATS_TEST_DIRNAME/collections/kinds.py" "$PORT" "$redis"
 }
 
+# bats test_tags=extended
 @test "collections that are built at once are like those that grow one by one" {
     needs python3
     start_node

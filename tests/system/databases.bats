@@ -297,6 +297,7 @@ log_in() { printf '%s\n' "set any 0 0 $((${#1} + 7))" "$1 secret"; }
 
 # ---- hot keys and large keys ----
 
+# bats test_tags=extended
 @test "corral keys shows the hot keys, large keys and prefixes of each database of a cluster, without replicas" {
     local out=$BATS_TEST_TMPDIR/keys
 

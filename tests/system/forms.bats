@@ -12,6 +12,7 @@ setup() { load helper; }
     python3 -B "$BATS_TEST_DIRNAME/forms/snapshot_model.py"
 }
 
+# bats test_tags=extended
 @test "the model of locks during faults holds, and finds planted mistakes" {
     python3 -B "$BATS_TEST_DIRNAME/forms/locks_model.py"
 }
@@ -20,6 +21,7 @@ setup() { load helper; }
     python3 -B "$BATS_TEST_DIRNAME/forms/recovery_model.py"
 }
 
+# bats test_tags=extended
 @test "the model of reads without locks holds, and finds planted mistakes" {
     python3 -B "$BATS_TEST_DIRNAME/forms/quiet_reads_model.py"
 }

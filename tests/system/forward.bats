@@ -182,6 +182,7 @@ reaches()
 }
 
 # A read may have to wait for a value that another client loads. In a pipeline, this must not happen before its turn.
+# bats test_tags=extended
 @test "clients that load missing keys in pipelines get the right values from all nodes" {
     local clients=() i
 

@@ -296,6 +296,7 @@ exec_after()
     done
 }
 
+# bats test_tags=extended
 @test "KEYS, SCAN and DBSIZE in scripts concern all nodes" {
     local i long
 

@@ -26,6 +26,7 @@ misses() { awk -F, -v policy="$2" '$1 == policy { print $5 }' "out/$1/report.csv
     done
 }
 
+# bats test_tags=extended
 @test "each workload has the effect for which it is named" {
     sim --workload all --sizes 10% --policies lru,lfu,arc,gdsf,optimum --out out
     [ "$(misses zipf lfu)" -lt "$(misses zipf lru)" ]
@@ -37,6 +38,7 @@ misses() { awk -F, -v policy="$2" '$1 == policy { print $5 }' "out/$1/report.csv
     [ "$(misses sizes beladysize)" -lt "$(misses sizes gdsf)" ]
 }
 
+# bats test_tags=extended
 @test "a seed repeats its result, and another seed gives another one" {
     with_seed() { sim --workload zipf --sizes 10% --policies lru --seed "$@" | grep '^lru'; }
     is "$(with_seed 7)" with_seed 7 --threads 1

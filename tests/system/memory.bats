@@ -68,6 +68,7 @@ evicts_within()
     stop_node
 }
 
+# bats test_tags=extended
 @test "each allkeys policy evicts items when memory is full, and the process stays within its limit" {
     start_node
     names=$(policies | tr ' ' '\n' | grep ^allkeys-)

@@ -203,6 +203,7 @@ old_values()
     old_values node
 }
 
+# bats test_tags=extended
 @test "every command that reads an old string loads it at the node of its key" {
     old_values cluster
 }

@@ -248,6 +248,7 @@ has_plain_copies() { read_pages && [ "$(info packed_plain_copies_bytes)" -gt 100
     [[ $output == *"Corral keeps "*" times as many in the same memory"* ]]
 }
 
+# bats test_tags=extended
 @test "with pack when-full, the node begins to pack before it evicts items" {
     ! sanitized || skip "the sanitizer takes most of such a small memory"
     start_node --maxmemory 24mb --pack when-full

@@ -569,6 +569,7 @@ END
     sim keys --sizes 10 --policies lru,fifo | grep -q '^With .* take lru: [0-9.]* % of reads miss, and no other simulated policy does better\.'
 }
 
+# bats test_tags=extended
 @test "the report says how large maxmemory must be" {
     # 100 values of 100,000 bytes, and 19 or 29 bytes for each item. The node itself takes 8 MB, and 1 or 3% stay free.
     for i in 1 2 3; do seq -f '%g,100000' 100; done >rows

@@ -127,6 +127,7 @@ all_jobs() # PORT
     printf 'LRANGE jobs:%s 0 -1\n' {0..15} '{06S}' | redis-cli -p "$1" | sort -n
 }
 
+# bats test_tags=extended
 @test "with standby kept, a queue that is in use at the joint node survives the crash of that node" {
     local joint port
 

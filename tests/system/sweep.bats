@@ -34,6 +34,7 @@ sweep()
     grep -E '^all +2 ' <<<"$output"
 }
 
+# bats test_tags=extended
 @test "sweep: the memory of a key includes its value" {
     needs redis-server
     VALKEY=none run sweep --memory '40000 bytes'

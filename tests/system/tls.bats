@@ -281,6 +281,7 @@ by_tls()
     "$CORRAL_BIN/corral" -p "$TLS_PORT" --tls --cacert "$DIR/node.pem" "$@"
 }
 
+# bats test_tags=extended
 @test "corral can manage a cluster that accepts only TLS" {
     local options=(--port 0 --memcache-port 0 --tls-auth-clients no --tls-cert-file "$DIR/node.pem" --tls-key-file "$DIR/node.key")
 

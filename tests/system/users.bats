@@ -20,6 +20,7 @@ stranger()
     printf '%s\r\n' "$@" | nc -N -w 60 127.0.0.1 "$MC_PORT" | tr -d '\r'
 }
 
+# bats test_tags=extended
 @test "for random rules, users may do the same as in redis-server" {
     local port
 
@@ -181,6 +182,7 @@ no_web_clients()
     ! web_clients
 }
 
+# bats test_tags=extended
 @test "in a cluster, the rights of a user apply to the keys of all nodes" {
     local i
 

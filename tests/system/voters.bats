@@ -46,6 +46,7 @@ leave()
     grep -q 'event=cluster_voters .*complete=1' "$LOG"
 }
 
+# bats test_tags=long
 @test "if two of three voters are lost for good, corral status says what to do, and it helps" {
     start_cluster 3
     is "ERR a majority of the voters answers, so the cluster needs no new ones" cli CLUSTER VOTERS LOST
@@ -63,6 +64,7 @@ leave()
     is value at 2 GET key
 }
 
+# bats test_tags=long
 @test "a new cluster waits for all its first seeds, unless an operator runs the command that corral status names" {
     local i
 
