@@ -1,6 +1,6 @@
 /* seeds.c - runs a fuzz target without a fuzzer, with its seeds and with small changes of each, which are
- * always the same. So `make test` shows with any compiler that every target links, has seeds, and accepts
- * them. `make fuzz` looks for more.
+ * always the same. So `make test-all` shows with any compiler that every target links, has seeds, and
+ * accepts them. `make fuzz` looks for more.
  *
  * The name of the program is that of its folder in tests/fuzz/corpus. */
 #include <dirent.h>

@@ -60,6 +60,11 @@ play()
 }
 
 # bats test_tags=extended
+@test "neither does it if other clients have stalled before" {
+    play busy_after_stalled_clients
+}
+
+# bats test_tags=extended
 @test "a burst of scripts with long replies evicts few items of a full node" {
     play scripts_in_full_node
 }

@@ -315,7 +315,6 @@ check_config() # [options]
     [[ $(<"$DIR/trace") == *fdatasync*items.new*rename*items.new*fsync*data* ]]
 }
 
-# bats test_tags=extended
 @test "neither a backup nor DUMP has bytes that were removed or overwritten" {
     python3 "$BATS_TEST_DIRNAME/journal/removed_bytes.py" backup
 }

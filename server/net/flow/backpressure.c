@@ -320,12 +320,17 @@ static bool waits_for_network(const struct conn *c)
     return ioctl(c->session.fd, SIOCOUTQNSD, &unsent) == 0 && in_socket(c, SIOCOUTQ) > (size_t)unsent;
 }
 
+static int64_t last_active_ms(const struct conn *c)
+{
+    return MAX(atomic_load_explicit(&c->session.last_active_ms, memory_order_relaxed),
+               c->backpressure.active_ms);
+}
+
 /* Rule 5. One stalled client says little about the next one, so each of them only halves the time. */
 static bool has_stalled(const struct conn *c, int64_t ms)
 {
     const struct worker *w = c->worker;
-    int64_t active_ms = atomic_load_explicit(&c->session.last_active_ms, memory_order_relaxed);
-    int64_t idle_ms = w->ticks_ms - MAX(c->taken_ms, active_ms);
+    int64_t idle_ms = w->ticks_ms - MAX(c->taken_ms, last_active_ms(c));
 
     if (c->session.modes & SESSION_SUBSCRIBED)
         return idle_ms >= BACKLOG_LAST_MS;
@@ -379,13 +384,18 @@ static void discount_long_turn(struct worker *w, int64_t since_ms)
 {
     enum { COUNTED_MS = 250 };
     struct backpressure *b = &w->backpressure;
+
+    if (b->queue != NULL) /* it may have waited for longer than a link that is asked first */
+        since_ms = MIN(since_ms, b->queue->backpressure.queued_ms);
     int64_t lost_ms = w->ticks_ms - MAX(since_ms, b->decided_ms) - COUNTED_MS;
 
     b->decided_ms = w->ticks_ms;
     if (lost_ms <= 0)
         return;
+    become_patient(b); /* the halved times may be shorter than COUNTED_MS */
     b->moved_ms = MIN(MAX(since_ms, b->moved_ms) + lost_ms, w->ticks_ms);
     for (struct conn *c = b->holders; c != NULL; c = c->backpressure.holder_next) {
+        c->backpressure.active_ms = MIN(last_active_ms(c) + lost_ms, w->ticks_ms);
         if (c->taken_ms != 0)
             c->taken_ms = MIN(c->taken_ms + lost_ms, w->ticks_ms);
     }

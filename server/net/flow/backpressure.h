@@ -54,6 +54,7 @@ struct backpressure_client {
     int64_t queued_ms;             /* since when it is in the queue, in ticks; 0: it is not */
     int64_t admitted_ms;           /* when the reply that `expected` counts for began; 0: none */
     int64_t wrote_ms;              /* when it was last found blocked in writing; rule 4 */
+    int64_t active_ms;             /* when it last sent a request, plus the long turns since; rule 5 */
     bool is_stopped;               /* during a turn: its next request must wait */
     bool has_turn;                 /* it has left the queue, and its requests run next */
     bool has_waited, uses_reserve; /* how it has become a holder */

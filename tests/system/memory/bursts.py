@@ -210,6 +210,22 @@ def busy_node():
         read_all(crowd, b"the end\r\n")
 
 
+def busy_after_stalled_clients():
+    """Each stalled client halves the time of the next one. Still, a long turn alone costs none its connection."""
+    with Corral(*OPTIONS, "--threads", 1, "--self-check", "no", "--enable-debug-command", "yes") as node:
+        load(node)
+        fill(node)
+        load(node)
+        crowd = send_together(node, node.port, encode_all(TRANSACTION), 100)
+        until("five are closed", lambda: number(node, "evicted_clients") >= 5)
+        with Client(node.port) as client:
+            before, _ = client.pipeline([("INFO",), ("DEBUG", "SLEEP", 1)])
+            client("PING")  # the node decides in the next turn
+            assert b"\nevicted_clients:%d\r" % int(client.info()["evicted_clients"]) in before
+        for s in crowd:
+            s.close()
+
+
 def scripts_in_full_node():
     keys = KEYS + KEYS[:100]
     with Corral(*OPTIONS, "--maxmemory-policy", "lru", "--self-check", "no") as node:
