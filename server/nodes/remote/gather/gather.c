@@ -434,11 +434,12 @@ static bool has_unserved(const struct routes *r)
     return g < r->view->rules.granules;
 }
 
-/* Returns the worst outage that may be the reason for a missing reply. */
+/* Returns the worst outage that may be the reason for a missing reply. A node that is behind treats all keys
+ * as unserved. */
 static enum outage outage_of_parts(const struct exec *x, const struct gather *g)
 {
     const struct routes *r = x->worker->routes.routes;
-    enum outage worst = has_unserved(r) ? OUTAGE_GAP : OUTAGE_NONE;
+    enum outage worst = has_unserved(r) || (x->server->modes & SERVER_BEHIND) ? OUTAGE_GAP : OUTAGE_NONE;
 
     for (uint32_t i = 0; i < g->parts_len; i++) {
         const struct ask *p = g->parts[i];
