@@ -1,8 +1,8 @@
 """A node lacks the record of a miss, and takes a stale value for that of a later miss. It is gone after lease-max-ms."""
 from machine import sleep
 
-SETUP = {"spares": 1, "options": {"herd-protect": "page*"}}
-LEASE_MAX = 10
+LEASE_MAX = 15  # a flood and a join must fit into it, and take up to 10 simulated seconds
+SETUP = {"spares": 1, "options": {"herd-protect": "page*", "lease-max-ms": LEASE_MAX * 1000}}
 
 
 def crash(s):

@@ -22,6 +22,6 @@ def play(s):
         with s.routes([(home, joint)], latency=0.15):
             assert writer.receive() == "OK"
             sleep(0.01)
-            with s.within(0.07):
+            with s.within(0.12):  # the script needs at least 0.15 s to reach the joint node
                 assert writer("MSET", here, 2, there, 2) == "OK"
     assert scripter.receive() > 0
