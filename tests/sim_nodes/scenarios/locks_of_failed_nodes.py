@@ -50,6 +50,5 @@ def play(s):
     s.until_voting()
     key = begin_mset(s, "killed:")
     s.nodes.kill(1)
-    # The lock ends within two ticks, and not after its lease of 2.5 s. The read is repeated after pauses of up to 0.1 s.
-    assert is_served(s, key, 0.4)
+    assert is_served(s, key, 0.2)
     s.start(1)
